@@ -36,7 +36,9 @@ set(of_cluster "--config /etc/nokv/topology.json --workdir /var/lib/nokv")
 add_service(nokv-pd "Placement driver of a NoKV cluster" "/usr/bin/nokv pd ${of_cluster}/pd" nokv-pd "")
 add_service(nokv-serve@ "Store %i of a NoKV cluster"
   "/usr/bin/nokv serve ${of_cluster}/store-%i --store-id %i" nokv-serve "nokv-pd.service")
-foreach(options IN ITEMS nokv-redis nokv-pd nokv-serve nokv-serve-2 nokv-serve-3 tls)
+add_service(nokv-backup "Continuous backup of a NoKV cluster"
+  "/usr/bin/nokv backup follow --config /etc/nokv/topology.json" nokv-backup "nokv-pd.service")
+foreach(options IN ITEMS nokv-backup nokv-redis nokv-pd nokv-serve nokv-serve-2 nokv-serve-3 tls)
   install_config(${debian}/${options}.env)
 endforeach()
 

@@ -32,11 +32,12 @@ nokv_binary(nokv
     certs/certs.cc certs/pem_files.cc doctor/doctor.cc
     transfer/backup.cc transfer/backup_counted_files.cc transfer/backup_create.cc
     transfer/backup_directory.cc transfer/backup_restore.cc transfer/checkpoint.cc
-    transfer/backup_embedded.cc transfer/backup_place.cc
+    transfer/backup_embedded.cc transfer/backup_place.cc transfer/restore_source.cc
     transfer/copy_source.cc transfer/import.cc transfer/import_file.cc transfer/import_input.cc
     transfer/import_server.cc transfer/progress_line.cc
     users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc
   DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
+    nokv::backup_changes nokv::backup_partial
     nokv::cli_access nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
     nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::stored_key nokv::tls nokv::vfs
     nokv::backup_s3 nokv::doctor CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
@@ -46,7 +47,7 @@ if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
     region_compare.cc region_give_up.cc watch.cc
     region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc
     status/security_text.cc status/status.cc status/status_text.cc status/watch.cc store.cc store_text.cc txn.cc
-    transfer/backup_cluster.cc transfer/cluster_target.cc users/users_cluster.cc)
+    transfer/backup_cluster.cc transfer/backup_follow.cc transfer/cluster_target.cc users/users_cluster.cc)
   target_link_libraries(nokv PRIVATE
     nokv::answers nokv::backup_cluster nokv::client_grpc nokv::placement nokv::serve nokv::store
     nokv::store_rpc spdlog::spdlog)

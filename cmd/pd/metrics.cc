@@ -91,6 +91,9 @@ std::vector<Figure> Gauges(const pd::PlacementStats& from) {
        from.restore.has_value() ? 1u : 0u},
       {"last_backup_timestamp_seconds", "Unix time of the data in the last backup; 0 without one",
        pd::PhysicalMs(backup.snapshot_ts) / 1000},
+      {"continuous_backup_timestamp_seconds",
+       "Unix time up to which the slowest continuous backup can restore; 0 without one",
+       pd::PhysicalMs(from.gc.continuous_backup.value_or(pd::GcHold()).start_ts) / 1000},
       {"last_backup_size_bytes", "Size of the files of the last backup", backup.size_bytes},
       {"last_backup_duration_seconds", "How long the last backup took", backup.duration_ms / 1000},
   };

@@ -89,14 +89,21 @@ auth:
   env: []
 
 backup:
-  claim: ""  # The name of your PersistentVolumeClaim for backups. Empty for no backups.
+  claim: ""  # The name of your PersistentVolumeClaim for backups. Set this or bucket.
+  folder: nokv  # The directory on that volume.
+  bucket: ""  # s3://BUCKET/PREFIX. The AWS_* variables belong in env.
+  keySecret: ""  # A secret whose entry `key` encrypts the backups.
+  # Stores all changes continuously, and makes a full backup after each fullEvery. Replaces the schedule.
+  follow: false
+  fullEvery: 24h
+  hold: 1h  # The cluster keeps old versions this long for a follower that lags.
   schedule: "0 3 * * *"  # In UTC.
   # A job fails after this time, even if its pod never starts. Until then no other backup begins.
   deadlineSeconds: 72000
   env: []
   keep: 7
   rate: ""  # Limits the bytes per second, for example 50MiB.
-  # Pauses the schedule, and runs a pod with the backups in which you can list and restore them.
+  # Pauses the backups, and runs a pod with the backups in which you can list and restore them.
   toolbox: false
   resources:
     requests: {cpu: 250m, memory: 512Mi}

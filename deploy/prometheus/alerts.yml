@@ -361,6 +361,16 @@ groups:
           summary: The last backup of the cluster is {{ $value | humanizeDuration }} old
           description: Run `nokv backup create`, and find out why your scheduled backup has failed.
 
+      - alert: NokvBackupLags
+        expr: >-
+          time() - (max without (instance) (last_over_time(nokv_pd_continuous_backup_timestamp_seconds[30s])) > 0)
+          > 300
+        labels:
+          severity: page
+        annotations:
+          summary: The continuous backup lags by {{ $value | humanizeDuration }}
+          description: Start `nokv backup follow`, or read its log. If it has ended for good, run it with --forget.
+
       # A cache needs no backup, so a label says where one is expected. The Helm chart sets it.
       - alert: NokvBackupMissing
         expr: >-

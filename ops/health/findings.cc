@@ -6,6 +6,7 @@
 #include "ops/health/security.h"
 #include "ops/health/watches.h"
 #include "ops/text/text.h"
+#include "pd/follow_hold.h"
 #include "pd/scrub_report.h"
 #include "pd/timestamp.h"
 
@@ -272,6 +273,17 @@ void AddGateways(const StatusResponse& status, Findings& out) {
        "solve the cluster's problems first; the gateway's /readyz and its log say more"});
 }
 
+void AddLaggingBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) {
+  const pd::v1::GcHold& hold = status.continuous_backup();
+  if (hold.start_ts() == 0 || now_ms <= pd::PhysicalMs(hold.start_ts()) + pd::kFollowLagMsMax)
+    return;
+  out.push_back({Level::kWarning,
+                 fmt::format("the continuous backup to {} lags by more than {}",
+                             pd::PlaceOfFollowHold(hold.name()), RoughTime(pd::kFollowLagMsMax)),
+                 "start `nokv backup follow`, or read its log; if it has ended for good, run it "
+                 "with --forget"});
+}
+
 void AddOldBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) {
   if (!status.has_last_backup()) return;
   const uint64_t backup_ms = pd::PhysicalMs(status.last_backup().snapshot_ts());
@@ -386,6 +398,7 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   AddCrowdedPlaces(status, out);
   for (Finding& finding : StalledTaskFindings(status)) out.push_back(std::move(finding));
   AddGateways(status, out);
+  AddLaggingBackup(status, now_ms, out);
   AddOldBackup(status, now_ms, out);
   for (Finding& finding : SecurityFindings(ReportsOf(status, members), now_ms)) {
     out.push_back(std::move(finding));

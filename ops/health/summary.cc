@@ -5,6 +5,7 @@
 #include "ops/health/member_health.h"
 #include "ops/health/watches.h"
 #include "ops/text/text.h"
+#include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
 #include <fmt/format.h>
@@ -110,11 +111,23 @@ Indicator FullestDisk(const pd::v1::StatusResponse& status) {
   return fullest;
 }
 
-Indicator LastBackup(const pd::v1::StatusResponse& status, uint64_t now_ms) {
+Indicator LastFullBackup(const pd::v1::StatusResponse& status, uint64_t now_ms) {
   if (!status.has_last_backup()) return BackupIndicator(0, now_ms);
   const pd::v1::BackupNote& backup = status.last_backup();
   Indicator indicator = BackupIndicator(pd::PhysicalMs(backup.snapshot_ts()), now_ms);
   if (indicator.number) indicator.detail += ", " + cli::HumanBytes(backup.size_bytes());
+  return indicator;
+}
+
+Indicator LastBackup(const pd::v1::StatusResponse& status, uint64_t now_ms) {
+  Indicator full = LastFullBackup(status, now_ms);
+  const pd::v1::GcHold& hold = status.continuous_backup();
+  if (hold.start_ts() == 0) return full;
+  const uint64_t stored_ms = pd::PhysicalMs(hold.start_ts());
+  Indicator indicator = BackupIndicator(stored_ms, now_ms);
+  if (now_ms > stored_ms + pd::kFollowLagMsMax) indicator.level = Level::kWarning;
+  indicator.detail = fmt::format("continuous, to {}; full backup: {}",
+                                 pd::PlaceOfFollowHold(hold.name()), full.value);
   return indicator;
 }
 

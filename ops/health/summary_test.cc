@@ -257,6 +257,20 @@ TEST_CASE("a small disk near its reserve is the fullest", "[answers]") {
   CHECK(cluster.Judged().fullest_disk.value == "Full");
 }
 
+TEST_CASE("a continuous backup shows its lag", "[answers]") {
+  Cluster cluster;
+  cluster.status.mutable_last_backup()->set_snapshot_ts(kHourMs << 18);
+  cluster.status.mutable_continuous_backup()->set_name("nokv-follow/s3://b/p");
+  cluster.status.mutable_continuous_backup()->set_start_ts(3 * kHourMs << 18);
+  const Summary fresh = cluster.Judged(3 * kHourMs + 2'000);
+  CHECK(fresh.findings.empty());
+  CHECK(fresh.last_backup.value == "2 s ago");
+  CHECK(fresh.last_backup.detail == "continuous, to s3://b/p; full backup: 2 h ago");
+  CHECK(cluster.Judged(4 * kHourMs).last_backup.level == Level::kWarning);
+  CHECK(cluster.Findings(4 * kHourMs) ==
+        Lines{"warning: the continuous backup to s3://b/p lags by more than 1 min"});
+}
+
 TEST_CASE("gateways, repairs and old backups are only warnings", "[answers]") {
   Cluster cluster;
   cluster.AddGateway("a:1");

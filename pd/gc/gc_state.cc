@@ -1,5 +1,6 @@
 #include "pd/gc/gc_state.h"
 
+#include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
 #include <algorithm>
@@ -18,6 +19,8 @@ constexpr uint64_t kStalledMarginMs = 60 * 1000;
 uint64_t BehindMs(uint64_t timestamp, uint64_t pd_ms) {
   return pd_ms - std::min(pd_ms, PhysicalMs(timestamp));
 }
+
+bool IsFollowHold(const GcHold& hold) { return hold.name.starts_with(kFollowHoldPrefix); }
 
 }  // namespace
 
@@ -110,7 +113,7 @@ absl::Status GcState::CheckRoomFor(const std::string& name) const {
 absl::StatusOr<bool> GcState::Hold(const GcHold& hold, uint64_t monotonic_ms) {
   RETURN_IF_ERROR(CheckGcHold(hold));
   if (hold.start_ts == 0) return holds_.erase(hold.name) > 0;
-  if (hold.start_ts < limits_.limit_ts) return false;
+  if (hold.start_ts < limits_.limit_ts && !IsFollowHold(hold)) return false;
   const auto found = holds_.find(hold.name);
   if (found == holds_.end()) RETURN_IF_ERROR(CheckRoomFor(hold.name));
   const bool is_changed = found == holds_.end() || found->second.hold != hold;
@@ -131,7 +134,7 @@ void GcState::ExtendHolds(uint64_t missed_ms) {
 std::vector<std::string> GcState::Expire(uint64_t monotonic_ms) {
   std::vector<std::string> expired;
   for (const auto& [name, held] : holds_) {
-    if (held.expires_ms <= monotonic_ms) expired.push_back(name);
+    if (held.expires_ms <= monotonic_ms && !IsFollowHold(held.hold)) expired.push_back(name);
   }
   for (const std::string& name : expired) holds_.erase(name);
   return expired;
@@ -145,9 +148,12 @@ uint64_t GcState::WantedLimit(uint64_t pd_ms) const {
   return std::clamp(oldest_commit_ts_, behind(options_.lag_ms), behind(options_.full_disk_lag_ms));
 }
 
-const GcHold* GcState::OldestHold() const {
+const GcHold* GcState::OldestHold(uint64_t pd_ms) const {
   const GcHold* oldest = nullptr;
   for (const auto& [name, held] : holds_) {
+    const bool would_yield = is_disk_full_ || held.hold.start_ts < limits_.limit_ts ||
+                             BehindMs(held.hold.start_ts, pd_ms) > held.hold.ttl_ms;
+    if (would_yield && IsFollowHold(held.hold)) continue;
     if (oldest == nullptr || held.hold.start_ts < oldest->start_ts) oldest = &held.hold;
   }
   return oldest;
@@ -155,7 +161,7 @@ const GcHold* GcState::OldestHold() const {
 
 void GcState::RaiseLimit(uint64_t pd_ms) {
   uint64_t wanted = WantedLimit(pd_ms);
-  if (const GcHold* oldest = OldestHold()) wanted = std::min(wanted, oldest->start_ts);
+  if (const GcHold* oldest = OldestHold(pd_ms)) wanted = std::min(wanted, oldest->start_ts);
   const uint64_t step_ms = std::max(is_lag_short_ ? 0 : options_.lag_ms / kStepsPerLag, kStepMsMin);
   if (wanted < limits_.limit_ts + MakeTimestamp(step_ms, 0)) return;
   limits_.limit_ts = wanted;
@@ -176,8 +182,13 @@ GcStatus GcState::StatusAt(uint64_t pd_ms) const {
                   .holds = holds_.size(),
                   .waits_for = waits_for_,
                   .short_lag_ms = is_lag_short_ ? options_.full_disk_lag_ms : 0};
-  const GcHold* const oldest = OldestHold();
+  const GcHold* const oldest = OldestHold(pd_ms);
   if (oldest != nullptr && oldest->start_ts < WantedLimit(pd_ms)) status.held_by = *oldest;
+  for (const auto& [name, held] : holds_) {
+    std::optional<GcHold>& slowest = status.continuous_backup;
+    if (!IsFollowHold(held.hold)) continue;
+    if (!slowest || held.hold.start_ts < slowest->start_ts) slowest = held.hold;
+  }
   if (limits_.limit_ts == 0) return status;
   status.limit_behind_ms = BehindMs(limits_.limit_ts, pd_ms);
   const uint64_t deleted_ts = limits_.delete_ts == 0 ? first_limit_ts_ : limits_.delete_ts;

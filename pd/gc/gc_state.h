@@ -96,6 +96,7 @@ struct GcStatus {
   std::optional<GcHold> held_by = {};        // The oldest hold, if it limits `limit_ts`.
   std::optional<GcProgress> waits_for = {};  // Set if regions limit `delete_ts`.
   uint64_t short_lag_ms = 0;                 // The lag that applies because a disk is full, or 0.
+  std::optional<GcHold> continuous_backup = {};  // The oldest hold of pd/follow_hold.h.
 
   // True if the delete limit is so far behind that an administrator should find the reason.
   bool is_stalled() const;
@@ -132,6 +133,7 @@ class GcState {
   // While a disk is full, the GC limit follows the short lag, but it stays at or below
   // `oldest_commit_ts`.
   void SetFullDisk(bool is_full, uint64_t oldest_commit_ts) {
+    is_disk_full_ = is_full;
     is_lag_short_ = is_full && options_.full_disk_lag_ms < options_.lag_ms;
     oldest_commit_ts_ = oldest_commit_ts;
   }
@@ -154,7 +156,7 @@ class GcState {
   size_t CountHolds(std::string_view prefix) const;
   absl::Status CheckRoomFor(const std::string& name) const;
   uint64_t WantedLimit(uint64_t pd_ms) const;
-  const GcHold* OldestHold() const;
+  const GcHold* OldestHold(uint64_t pd_ms) const;
   void RaiseLimit(uint64_t pd_ms);
 
   const GcOptions options_;
@@ -162,6 +164,7 @@ class GcState {
   // The first GC limit since PD was started. While there is no delete limit, StatusAt() measures
   // the delay of deletions from here.
   uint64_t first_limit_ts_ = 0;
+  bool is_disk_full_ = false;
   bool is_lag_short_ = false;
   uint64_t oldest_commit_ts_ = 0;
   std::optional<GcProgress> waits_for_;

@@ -45,6 +45,30 @@ GcHold HoldAt(std::string name, uint64_t start_ts, uint64_t ttl_ms = kMinute) {
   return {.name = std::move(name), .start_ts = start_ts, .ttl_ms = ttl_ms};
 }
 
+TEST_CASE("a continuous backup's hold yields to its age and a full disk, but stays", "[pd][gc]") {
+  GcState gc({.lag_ms = kMinute});
+  const GcHold hold{.name = "nokv-follow/a", .start_ts = At(kNowMs), .ttl_ms = 60 * kMinute};
+  REQUIRE(gc.Hold(hold, 0).value());
+  gc.Advance(kNowMs + 30 * kMinute, {});
+  REQUIRE(gc.limits().limit_ts == hold.start_ts);
+
+  const bool is_full = GENERATE(false, true);
+  const uint64_t later_ms = kNowMs + (is_full ? 31 : 61) * kMinute;
+  gc.SetFullDisk(is_full, UINT64_MAX);
+  gc.Advance(later_ms, {});
+  CHECK(gc.limits().limit_ts >= At(later_ms - kMinute));
+  gc.SetFullDisk(false, UINT64_MAX);
+  gc.Advance(later_ms + 5 * kMinute, {});
+  CHECK(gc.limits().limit_ts == At(later_ms + 4 * kMinute));
+
+  CHECK(gc.Expire(10'000 * kMinute).empty());
+  REQUIRE(
+      gc.Hold({.name = "nokv-follow/b", .start_ts = At(later_ms), .ttl_ms = kMinute}, 0).value());
+  CHECK(gc.StatusAt(later_ms).continuous_backup == hold);
+  REQUIRE(gc.Hold({.name = hold.name}, 0).value());
+  CHECK(gc.StatusAt(later_ms).continuous_backup.value().name == "nokv-follow/b");
+}
+
 TEST_CASE("the limit follows PD's time in steps of a tenth of the lag", "[pd][gc]") {
   GcState gc({.lag_ms = 10 * kMinute});
   gc.Advance(kNowMs, {});

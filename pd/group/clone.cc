@@ -47,6 +47,7 @@ absl::Status ClonePd(const CloneOptions& options) {
   batch.Set(kClusterKey, EncodeClusterId(options.cluster_id));
   batch.DeleteRange(kRecordsEnd, "\xff");  // The member's log, and the addresses of its group.
   batch.Delete(kLastBackupKey);
+  for (const GcHold& hold : saved.gc_holds) batch.Delete(KeyOfGcHold(hold.name));
   // The stores' copies may be a little newer or older than this one.
   batch.Set(kIdMarkKey, EncodeMark(saved.id_mark + kIdsSkippedByRecovery));
   for (StoreRecord& store : saved.stores) {

@@ -28,6 +28,11 @@ void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
     proto->mutable_restore()->clear_progress();
   }
   if (stats.last_backup.has_value()) Fill(*stats.last_backup, proto->mutable_last_backup());
+  if (const std::optional<GcHold>& hold = stats.gc.continuous_backup) {
+    proto->mutable_continuous_backup()->set_name(hold->name);
+    proto->mutable_continuous_backup()->set_start_ts(hold->start_ts);
+    proto->mutable_continuous_backup()->set_ttl_ms(hold->ttl_ms);
+  }
   if (stats.tolerance.has_value()) Fill(*stats.tolerance, proto->mutable_tolerance());
 }
 

@@ -16,6 +16,7 @@ int FuzzBucketInput(const uint8_t* data, size_t size);
 int FuzzDumpInput(const uint8_t* data, size_t size);
 int FuzzListpackInput(const uint8_t* data, size_t size);
 int FuzzRdbFileInput(const uint8_t* data, size_t size);
+int FuzzSegmentInput(const uint8_t* data, size_t size);
 }
 
 namespace nokv {
@@ -27,7 +28,8 @@ TEST_CASE("the fuzzers pass on the inputs that were kept", "[fuzz]") {
       {"bucket", FuzzBucketInput},
       {"dump", FuzzDumpInput},
       {"listpack", FuzzListpackInput},
-      {"rdb_file", FuzzRdbFileInput}};
+      {"rdb_file", FuzzRdbFileInput},
+      {"segment", FuzzSegmentInput}};
   size_t inputs = 0;
   for (const auto& entry : std::filesystem::directory_iterator(NOKV_FUZZ_FOUND)) {
     const std::string name = entry.path().filename();

@@ -4,12 +4,12 @@
 # Usage: tests/fuzz/run.sh [--build-only] [SECONDS] [TARGET...]
 #
 # SECONDS is the time for each target; the default is 60. The targets are rdb_file, dump, listpack,
-# backup_file and bucket. $CXX names another compiler than clang++.
+# backup_file, bucket and segment. $CXX names another compiler than clang++.
 set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 build=build/fuzz
-all=(rdb_file dump listpack backup_file bucket)
+all=(rdb_file dump listpack backup_file bucket segment)
 seconds=60
 runs=true
 targets=()

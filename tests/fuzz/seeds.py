@@ -15,6 +15,19 @@ FORMS = {16: 0, 17: 0, 20: 0, 12: 1, 13: 1, 11: 2}
 ZIPMAP = b"\x01\x01a\x01\x02b..\xff"
 
 
+def segment_seeds():
+    """The first byte chooses the kind of input: see segment_fuzzer.cc."""
+    changes = b"\x05\x01a\x01\x02va\x00\x06\x01b\x00"
+    frame = b"\x28\xb5\x2f\xfd\x20" + bytes([len(changes), 8 * len(changes) + 1, 0, 0]) + changes
+    bodies, previous = [], bytes(32)
+    for number in (1, 2, 3):
+        bodies.append(bytes([1, number, 1, 7, 10 * number - 10, 10 * number, 10 * number, 0]) + previous + frame)
+        previous = hashlib.sha256(bodies[-1]).digest()
+        yield b"\x02" + b"\xfe".join(bodies)
+    yield b"\x00NoKVsegm" + previous + bodies[-1]
+    yield b"\x01" + changes
+
+
 def backup_seeds():
     """The first byte chooses the kind of file: see backup_file_fuzzer.cc."""
     def ref(key):
@@ -76,6 +89,8 @@ def seeds():
     for value in large_values():
         yield from value_seeds(value, False)
     yield "listpack", b"\x03" + ZIPMAP
+    for seed in segment_seeds():
+        yield "segment", seed
     for seed in backup_seeds():
         yield "backup_file", seed
     for seed in bucket_seeds():

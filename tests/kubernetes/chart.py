@@ -35,6 +35,7 @@ VARIANTS = {
                    "--set=store.nodeSelector.disk=ssd,store.tolerations[0].operator=Exists",
                    "--set=store.extraArgs={--lease-reads},pd.podAnnotations.a=b"],
     "smallest": ["--set=pd.replicas=1,store.replicas=1,gateway.replicas=0,spread.nodes=preferred"],
+    "follower": [*SECURE, "--set=backup.follow=true,backup.bucket=s3://b/p,backup.keySecret=nokv-backup"],
     "password": [*BACKUPS, *VARIABLES, "--set=gateway.passwordSecret=nokv-redis,gateway.serviceType=NodePort"],
     "switch to TLS": [*BACKUPS, *OPERATOR, "--set=tls.secret=nokv-tls,tls.mode=accept",
                       "--set=tls.nodeNames={*.example.com,db},tls.caSecret=trust"],

@@ -7,6 +7,7 @@
 #include "ops/health/faults.h"
 #include "ops/health/findings.h"
 #include "ops/text/text.h"
+#include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
 #include <absl/strings/ascii.h>
@@ -134,6 +135,13 @@ Json LastBackupJson(const StatusResponse& status, uint64_t now_ms) {
           {"age_seconds", MsSince(created_ms, now_ms) / 1'000},
           {"size_bytes", backup.size_bytes()},
           {"duration_ms", backup.duration_ms()}};
+}
+
+Json ContinuousBackupJson(const pd::v1::GcHold& hold, uint64_t now_ms) {
+  if (hold.start_ts() == 0) return nullptr;
+  return {{"backups", pd::PlaceOfFollowHold(hold.name())},
+          {"timestamp", hold.start_ts()},
+          {"lag_seconds", MsSince(pd::PhysicalMs(hold.start_ts()), now_ms) / 1'000}};
 }
 
 std::string GatewaysText(const StatusResponse& status) {
@@ -291,6 +299,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                   {"balance", BalanceJson(status.balance())},
                   {"restore", RestoreJson(status, now_ms)},
                   {"last_backup", LastBackupJson(status, now_ms)},
+                  {"continuous_backup", ContinuousBackupJson(status.continuous_backup(), now_ms)},
                   {"stores", Json::array()},
                   {"gateways", GatewaysJson(status)},
                   {"without_leader", Json::array()},

@@ -1,6 +1,7 @@
 // `nokv backup`: the flags of its subcommands.
 #include "cmd/nokv/transfer/backup.h"
 
+#include "cmd/nokv/redis_keys.h"
 #include "cmd/nokv/transfer/progress_line.h"
 
 #include <CLI/CLI.hpp>
@@ -34,16 +35,13 @@ CLI::Option& AddBackupId(CLI::App& command, BackupFlags& flags) {
   return *command.add_option("id", flags.id, "ID of the backup")->check(CheckWhole)->type_name("");
 }
 
-// Adds the flags that name a cluster instead of the option `directory`.
-void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* directory) {
+void AddBackupCluster(CLI::App& command, BackupFlags& flags) {
   command
       .add_option("--pd-addr", flags.pd_address,
                   "For a cluster: addresses of members of its placement driver (PD). Default "
                   "without another target: $NOKV_PD_ADDR")
-      ->excludes(directory)
       ->type_name("HOST:PORT[,...]");
   command.add_option("--config", flags.config, "For a cluster: its topology file")
-      ->excludes(directory)
       ->type_name("FILE");
   command
       .add_option("--scope", flags.scope,
@@ -52,6 +50,54 @@ void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* direc
       ->check(CLI::IsMember({"host", "docker"}))
       ->type_name("SCOPE");
   AddCredentialFlags(command, flags.credentials);
+}
+
+// Adds the flags that name a cluster instead of the option `directory`.
+void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* directory) {
+  AddBackupCluster(command, flags);
+  directory->excludes("--pd-addr")->excludes("--config");
+}
+
+void AddKeepFlag(CLI::App& command, BackupFlags& flags) {
+  const auto check_keep = [](const std::string& text) {
+    const std::string error = CheckWhole(text);
+    const bool is_zero = error.empty() && text.find_first_not_of('0') == std::string::npos;
+    return is_zero ? std::string("keep at least 1 backup, or leave out this flag to keep all")
+                   : error;
+  };
+  command.add_option("--keep", flags.keep, "Afterwards, delete all but the newest N backups")
+      ->check(check_keep)
+      ->type_name("N");
+}
+
+CLI::Option* AddAtFlag(CLI::App& command, BackupFlags& flags, const std::string& purpose) {
+  return command
+      .add_option_function<std::string>(
+          "--at", [&flags](const std::string& text) { flags.at = text; },
+          purpose + ": a timestamp, a date with a zone, or a time before now such as 10m")
+      ->type_name("TIME");
+}
+
+void AddBackupFollow(CLI::App& backup, Action& chosen, const std::shared_ptr<BackupFlags>& flags) {
+  CLI::App& command = AddBackupCommand(
+      backup, chosen, flags,
+      {.name = "follow",
+       .description = "Store a cluster's changes continuously, and make full backups when due",
+       .example = "nokv backup follow --pd-addr 127.0.0.1:2379 --backups /mnt/backups --keep 7"},
+      RunBackupFollow);
+  AddBackupCluster(command, *flags);
+  command.add_option("--full-every", flags->full_every, "Make a full backup after this time")
+      ->capture_default_str()
+      ->type_name("TIME");
+  AddKeepFlag(command, *flags);
+  command
+      .add_option("--hold", flags->hold,
+                  "How long the cluster keeps old versions while this backup lags: 1s to 24h")
+      ->capture_default_str()
+      ->type_name("TIME");
+  command.add_flag("--forget", flags->forgets,
+                   "Only tell the cluster that this continuous backup has ended for good");
+  AddRateFlag(command, flags->bytes_per_second);
 }
 
 void AddBackupCreate(CLI::App& backup, Action& chosen, const std::shared_ptr<BackupFlags>& flags) {
@@ -66,15 +112,10 @@ void AddBackupCreate(CLI::App& backup, Action& chosen, const std::shared_ptr<Bac
       command, *flags,
       command.add_option("--workdir", flags->workdir, "Directory of an embedded database")
           ->type_name("DIR"));
-  const auto check_keep = [](const std::string& text) {
-    const std::string error = CheckWhole(text);
-    const bool is_zero = error.empty() && text.find_first_not_of('0') == std::string::npos;
-    return is_zero ? std::string("keep at least 1 backup, or leave out this flag to keep all")
-                   : error;
-  };
-  command.add_option("--keep", flags->keep, "Afterwards, delete all but the newest N backups")
-      ->check(check_keep)
-      ->type_name("N");
+  AddKeepFlag(command, *flags);
+  AddAtFlag(command, *flags, "Save a past moment of a cluster")
+      ->excludes("--workdir")
+      ->excludes("--keep");
   AddRateFlag(command, flags->bytes_per_second);
 }
 
@@ -84,9 +125,17 @@ void AddBackupRestore(CLI::App& backup, Action& chosen, const std::shared_ptr<Ba
       {.name = "restore",
        .description = "Create a database from a backup, or fill an empty cluster",
        .example = "nokv backup restore --backups /mnt/backups 3 --to ./nokv-data\n"
-                  "  nokv backup restore --backups /mnt/backups 3 --pd-addr 127.0.0.1:2379"},
+                  "  nokv backup restore --backups /mnt/backups 3 --pd-addr 127.0.0.1:2379\n"
+                  "  nokv backup restore --backups /mnt/backups --at 10m --redis --to ./rescued"},
       RunBackupRestore);
-  AddBackupId(command, *flags).required();
+  AddBackupId(command, *flags);
+  AddAtFlag(command, *flags, "Restore the `latest` stored state, or that of a moment");
+  command.add_option("--prefix", flags->prefix, "Restore only the keys that begin with this")
+      ->type_name("KEY");
+  AddRedisFlags(command, *flags);
+  command.get_option("--redis")->description("Restore only the Redis keys of one database");
+  command.add_flag("--skip-damaged", flags->skips_damaged,
+                   "Restore the rest of a cluster's damaged backup, and name the missing ranges");
   AddClusterInstead(
       command, *flags,
       command
@@ -95,8 +144,8 @@ void AddBackupRestore(CLI::App& backup, Action& chosen, const std::shared_ptr<Ba
           ->type_name("DIR"));
   command
       .add_option("--staging", flags->staging,
-                  "Directory for a temporary copy, if an embedded backup that is encrypted or in a "
-                  "bucket is restored into a cluster or in part")
+                  "Directory for temporary files: the changes for --at, or an embedded backup that "
+                  "is encrypted or in a bucket")
       ->capture_default_str()
       ->type_name("DIR");
   command.add_flag("--start-over", flags->starts_over,
@@ -111,6 +160,7 @@ void AddBackup(CLI::App& app, Action& chosen) {
   backup.require_subcommand(1);
   const auto flags = std::make_shared<BackupFlags>();
   AddBackupCreate(backup, chosen, flags);
+  AddBackupFollow(backup, chosen, flags);
   AddBackupCommand(backup, chosen, flags,
                    {.name = "list",
                     .description = "Show the backups of a directory",

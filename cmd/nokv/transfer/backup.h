@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace nokv::cli {
@@ -26,10 +27,16 @@ struct BackupFlags : CommonFlags {
   std::string pd_address;
   std::string config;
   std::string scope = "host";
+  std::optional<std::string> at;
+  std::string prefix;
+  std::string full_every = "24h";
+  std::string hold = "1h";
   uint32_t id = 0;    // 0 if none was given.
   uint32_t keep = 0;  // 0 keeps all.
   uint64_t bytes_per_second = 0;
   bool starts_over = false;
+  bool skips_damaged = false;
+  bool forgets = false;
 
   bool names_cluster() const { return !pd_address.empty() || !config.empty(); }
 
@@ -40,6 +47,7 @@ struct BackupFlags : CommonFlags {
 };
 
 absl::Status RunBackupCreate(const BackupFlags& flags);
+absl::Status RunBackupFollow(const BackupFlags& flags);
 absl::Status RunBackupList(const BackupFlags& flags);
 absl::Status RunBackupVerify(const BackupFlags& flags);
 absl::Status RunBackupRestore(const BackupFlags& flags);
@@ -74,6 +82,9 @@ absl::Status RestoreEmbeddedFiles(const BackupFlags& flags, backup::NewDirectory
 absl::StatusOr<std::unique_ptr<backup::StoredBackup>> OpenEmbeddedBackup(
     const BackupFlags& flags, const std::function<absl::Status(const std::string&)>& check_target);
 
+// Deletes the changes that no backup needs. Call this after Archive::Delete() has succeeded.
+absl::Status TrimChanges(const backup::Archive& archive, backup::Progress& progress);
+
 BackupInfo AsEmbedded(const backup::ArchiveInfo& info);
 
 nlohmann::ordered_json BackupJson(const BackupInfo& info);
@@ -88,5 +99,9 @@ absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& flags);
 // Connects to the cluster, and calls `act` with a new snapshot.
 absl::Status WithClusterSnapshot(const BackupFlags& flags, backup::Progress& progress,
                                  const std::function<absl::Status(backup::ClusterSnapshot&)>& act);
+
+// Exists only in builds with cluster support.
+absl::Status WithClusterAccess(
+    const BackupFlags& flags, const std::function<absl::Status(const backup::ClusterAccess&)>& act);
 
 }  // namespace nokv::cli

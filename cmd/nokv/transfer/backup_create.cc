@@ -115,7 +115,10 @@ absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archi
   }
   ids = AllButKept(flags, std::move(ids));
   const absl::Status status = archive.Delete(ids, progress);
-  if (status.ok()) *deleted = ids;
+  if (status.ok()) {
+    *deleted = ids;
+    return TrimChanges(archive, progress);
+  }
   return ids.empty() && absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 

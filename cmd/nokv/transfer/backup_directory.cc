@@ -3,7 +3,9 @@
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "ops/backup/changes/timeline.h"
 #include "ops/text/text.h"
+#include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
 
@@ -57,15 +59,25 @@ std::string BackupTable(const std::vector<backup::ArchiveInfo>& infos) {
 }
 
 template <typename Info>
-absl::Status PrintBackups(const BackupFlags& flags,
-                          const absl::StatusOr<std::vector<Info>>& infos) {
+absl::Status PrintBackups(const BackupFlags& flags, const absl::StatusOr<std::vector<Info>>& infos,
+                          const std::vector<backup::TimeRange>& ranges = {}) {
   RETURN_IF_ERROR(WithBackupHint(infos.status(), flags));
   if (flags.json) {
     nlohmann::ordered_json backups = nlohmann::ordered_json::array();
     for (const Info& info : *infos) backups.push_back(BackupJson(info));
-    PrintLine(JsonText({{"backups", std::move(backups)}}));
+    nlohmann::ordered_json result = {{"backups", std::move(backups)}};
+    for (const backup::TimeRange& range : ranges) {
+      result["restorable"].push_back({{"first_timestamp", range.first_ts},
+                                      {"last_timestamp", range.last_ts},
+                                      {"first_ms", pd::PhysicalMs(range.first_ts)},
+                                      {"last_ms", pd::PhysicalMs(range.last_ts)}});
+    }
+    PrintLine(JsonText(result));
   } else {
     Print(BackupTable(*infos));
+    for (const backup::TimeRange& range : ranges) {
+      PrintLine("restorable: any time from " + backup::TimeText(range));
+    }
   }
   return absl::OkStatus();
 }
@@ -115,11 +127,16 @@ absl::StatusOr<size_t> VerifyArchive(const BackupFlags& flags, backup::BackupKin
   ASSIGN_OR_RETURN(const auto infos, ChosenBackups(flags, archive.List()));
   std::vector<uint32_t> ids;
   for (const backup::ArchiveInfo& info : infos) ids.push_back(info.id);
-  RETURN_IF_ERROR(WithBackupHint(
-      archive.Verify(
-          ids, *NewThreadPool(flags.names_bucket() ? backup::kParallelRequests : kVerifyThreads),
-          *progress),
-      flags));
+  const auto threads =
+      NewThreadPool(flags.names_bucket() ? backup::kParallelRequests : kVerifyThreads);
+  RETURN_IF_ERROR(WithBackupHint(archive.Verify(ids, *threads, *progress), flags));
+  if (flags.id != 0) return ids.size();
+  ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
+  const absl::Status changes = timeline.Verify(*threads, *progress);
+  if (absl::IsDataLoss(changes)) {
+    return WithHint(changes, "if no full backup is newer than this, run `nokv backup create` now");
+  }
+  RETURN_IF_ERROR(WithBackupHint(changes, flags));
   return ids.size();
 }
 
@@ -128,6 +145,7 @@ absl::Status DeleteFromArchive(const BackupFlags& flags, backup::BackupKind kind
   ASSIGN_OR_RETURN(backup::Archive archive,
                    OpenArchive(flags, backup::Archive::Use::kDelete, kind));
   const absl::Status status = archive.Delete({&flags.id, 1}, *progress);
+  if (status.ok()) return TrimChanges(archive, *progress);
   if (!absl::IsFailedPrecondition(status)) return status;
   return WithHint(status, "wait for its end, then run the same command again");
 }
@@ -181,6 +199,11 @@ absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
   return WithBackupHint(VerifyBackup(flags.backups, id, &files), flags);
 }
 
+absl::Status TrimChanges(const backup::Archive& archive, backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
+  return timeline.Trim(*NewThreadPool(backup::kParallelRequests), progress);
+}
+
 BackupInfo AsEmbedded(const backup::ArchiveInfo& info) {
   return {info.id, info.created_ms, info.files, info.size_bytes, info.copied_bytes, info.status};
 }
@@ -201,7 +224,8 @@ absl::Status RunBackupList(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(const backup::BackupKind kind, KindOfBackups(flags));
   if (kind != backup::BackupKind::kCluster) return PrintBackups(flags, ListEmbeddedBackups(flags));
   ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kList));
-  return PrintBackups(flags, archive.List());
+  ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
+  return PrintBackups(flags, archive.List(), timeline.Ranges());
 }
 
 absl::Status RunBackupVerify(const BackupFlags& flags) {

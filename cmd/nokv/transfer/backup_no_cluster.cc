@@ -1,4 +1,4 @@
-// Replaces backup_cluster.cc in builds without cluster support.
+// Replaces backup_cluster.cc and backup_follow.cc in builds without cluster support.
 #include "cmd/nokv/transfer/backup.h"
 
 namespace nokv::cli {
@@ -14,6 +14,8 @@ absl::Status NoClusterForBackups() {
 absl::StatusOr<std::string> BackupPdAddress(const BackupFlags& /*flags*/) {
   return NoClusterForBackups();
 }
+
+absl::Status RunBackupFollow(const BackupFlags& /*flags*/) { return NoClusterForBackups(); }
 
 absl::Status WithClusterSnapshot(
     const BackupFlags& /*flags*/, backup::Progress& /*progress*/,

@@ -84,7 +84,7 @@ class ProgressLine final : public backup::Progress {
   }
 
   void ShowLocked(double now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (now < next_show_) return;
+    if (now < next_show_ || !options_.shows_steps) return;
     next_show_ = now + (is_terminal_ ? kTerminalPeriodSeconds : kLogPeriodSeconds);
     if (is_terminal_) {
       Write(fmt::format("\r{}\x1b[K", meter_.FittedText(now, TerminalColumns())));
@@ -120,13 +120,15 @@ class ProgressLine final : public backup::Progress {
 
 std::unique_ptr<backup::Progress> ShowProgress(const ProgressOptions& options) {
   [[maybe_unused]] static const bool has_handler = [] {
-    daemon::SetUpSignals([] { is_progress_cancelled.store(true); });
+    daemon::SetUpSignals(CancelProgress);
     return true;
   }();
   return std::make_unique<ProgressLine>(options);
 }
 
 bool IsStopRequested() { return is_progress_cancelled.load(); }
+
+void CancelProgress() { is_progress_cancelled.store(true); }
 
 void AddRateFlag(CLI::App& command, uint64_t& bytes_per_second) {
   const auto to_bytes = [](std::string& text) {

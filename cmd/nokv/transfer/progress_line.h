@@ -22,6 +22,7 @@ namespace nokv::cli {
 struct ProgressOptions {
   bool json = false;
   uint64_t bytes_per_second = 0;  // 0 for no limit.
+  bool shows_steps = true;        // False for endless work, which only has events.
 };
 
 // The destructor erases the line, so destroy it before printing the result.
@@ -29,6 +30,9 @@ std::unique_ptr<backup::Progress> ShowProgress(const ProgressOptions& options);
 
 // True after the first signal.
 bool IsStopRequested();
+
+// Stops all work of this process, as a signal does.
+void CancelProgress();
 
 // Adds --rate, which takes sizes such as 50MiB.
 void AddRateFlag(CLI::App& command, uint64_t& bytes_per_second);

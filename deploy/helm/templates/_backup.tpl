@@ -1,6 +1,6 @@
 {{/*
-The pod of the CronJob and of the toolbox, without its command. It authenticates as the administrator, so
-it gets the CA, but not the nodes' key.
+The pod of the CronJob, the follower and the toolbox, without its command. It authenticates as the
+administrator, so it gets the CA, but not the nodes' key.
 */}}
 {{- define "nokv.backupPod" -}}
 {{- $tls := .Values.tls.secret -}}
@@ -8,8 +8,16 @@ it gets the CA, but not the nodes' key.
 {{ include "nokv.pod" . }}
 {{ include "nokv.nodes" (list . "store") }}
 volumes:
+  {{- /* A restore sorts the changes here. */}}
+  - {name: scratch, emptyDir: {}}
+  {{- with .Values.backup.claim }}
   - name: backups
-    persistentVolumeClaim: {claimName: {{ quote .Values.backup.claim }}}
+    persistentVolumeClaim: {claimName: {{ quote . }}}
+  {{- end }}
+  {{- with .Values.backup.keySecret }}
+  - name: key
+    secret: {secretName: {{ quote . }}, defaultMode: 0440}
+  {{- end }}
   {{- if $tls }}
   {{- include "nokv.caVolume" . | nindent 2 }}
   {{- end }}
@@ -20,8 +28,15 @@ volumes:
 containers:
   - name: backup
     {{- include "nokv.container" (list . "backup") | nindent 4 }}
+    workingDir: /staging
     volumeMounts:
+      - {name: scratch, mountPath: /staging}
+      {{- if .Values.backup.claim }}
       - {name: backups, mountPath: /backups}
+      {{- end }}
+      {{- if .Values.backup.keySecret }}
+      - {name: key, mountPath: /etc/nokv/backup, readOnly: true}
+      {{- end }}
       {{- if $tls }}
       - {name: authority, mountPath: /etc/nokv/tls, readOnly: true}
       {{- end }}
@@ -41,4 +56,19 @@ containers:
       {{- end }}
       {{- $env | nindent 6 }}
     {{- end }}
+{{- end }}
+
+{{/* The flags that `nokv backup create` and `follow` share. */}}
+{{- define "nokv.backupArgs" -}}
+- --pd-addr={{ include "nokv.pds" . }}
+{{- with .Values.backup }}
+- --backups={{ .bucket | default (print "/backups/" (.folder | default "nokv")) }}
+- --keep={{ int .keep }}
+{{- with .rate }}
+- --rate={{ . }}
+{{- end }}
+{{- if .keySecret }}
+- --key-file=/etc/nokv/backup/key
+{{- end }}
+{{- end }}
 {{- end }}

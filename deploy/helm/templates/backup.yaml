@@ -1,4 +1,26 @@
-{{- if .Values.backup.claim }}
+{{- if .Values.backup.follow }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "nokv.metadata" (list . "backup") | nindent 2 }}
+spec:
+  replicas: {{ ternary 0 1 .Values.backup.toolbox }}
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      {{- include "nokv.labels" (list . "backup") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "nokv.labels" (list . "backup") | nindent 8 }}
+    spec:
+      {{- include "nokv.backupPod" . | nindent 6 }}
+          command: [nokv, backup, follow]
+          args:
+            {{- include "nokv.backupArgs" . | nindent 12 }}
+            - --full-every={{ .Values.backup.fullEvery | default "24h" }}
+            - --hold={{ .Values.backup.hold | default "1h" }}
+{{- else if or .Values.backup.claim .Values.backup.bucket }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -22,12 +44,7 @@ spec:
           {{- include "nokv.backupPod" . | nindent 10 }}
               command: [nokv, backup, create]
               args:
-                - --pd-addr={{ include "nokv.pds" . }}
-                - --backups=/backups/nokv
-                - --keep={{ int .Values.backup.keep }}
-                {{- with .Values.backup.rate }}
-                - --rate={{ . }}
-                {{- end }}
+                {{- include "nokv.backupArgs" . | nindent 16 }}
 {{- end }}
 {{- if .Values.backup.toolbox }}
 ---

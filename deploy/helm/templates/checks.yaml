@@ -28,8 +28,11 @@
 {{- if and (ne .gateway.serviceType "ClusterIP") (not .auth.adminSecret) (not .gateway.passwordSecret) }}
 {{- fail (printf "gateway.serviceType %s would let everybody in: set auth.adminSecret or gateway.passwordSecret" .gateway.serviceType) }}
 {{- end }}
-{{- if and .backup.toolbox (not .backup.claim) }}
-{{- fail "backup.toolbox needs the volume of the backups: set backup.claim" }}
+{{- if and (or .backup.toolbox .backup.follow .backup.keySecret) (not .backup.claim) (not .backup.bucket) }}
+{{- fail "backup.toolbox, follow and keySecret need a place for the backups: set backup.claim or backup.bucket" }}
+{{- end }}
+{{- if and .backup.claim .backup.bucket }}
+{{- fail "backup.claim and backup.bucket both name the place of the backups: remove one of them" }}
 {{- end }}
 {{- end }}
 {{- if lt (include "nokv.storeMebibytes" . | atoi) 512 }}

@@ -42,7 +42,7 @@ spec:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
         - {action: replace, targetLabel: release, replacement: {{ quote .Release.Name }}}
         - {action: labeldrop, regex: pod}
-      {{- if and .Values.backup.claim (not .Values.backup.toolbox) }}
+      {{- if and (or .Values.backup.claim .Values.backup.bucket) (not .Values.backup.toolbox) }}
       {{- /* NokvBackupMissing needs this label. */}}
       metricRelabelings:
         - action: replace

@@ -122,16 +122,27 @@ class HeldSnapshot final : public ClusterSnapshot {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ClusterSnapshot>> ClusterSnapshot::Take(const ClusterAccess& access,
-                                                                       Progress& progress) {
+                                                                       Progress& progress,
+                                                                       uint64_t at_ts) {
   const ClusterCalls calls(access, progress);
   ASSIGN_OR_RETURN(const uint64_t cluster_id, calls.GetClusterId());
   RETURN_IF_ERROR(CheckIsAdministrator(calls, "a backup"));
   // Check before and after: a timestamp from the time of a restore would show a part of its data,
   // even if the scans come after its end.
   RETURN_IF_ERROR(CheckIsOpen(calls));
-  ASSIGN_OR_RETURN(std::unique_ptr<SnapshotHold> hold, SnapshotHold::Take(calls));
+  ASSIGN_OR_RETURN(std::unique_ptr<SnapshotHold> hold, SnapshotHold::Take(calls, at_ts));
   ASSIGN_OR_RETURN(std::vector<users::UserRow> user_rows, ReadUserRows(calls));
   RETURN_IF_ERROR(CheckIsOpen(calls));
+  if (at_ts != 0) {
+    // A time inside a restore has a part of its data, and a recovery changes what earlier times
+    // had.
+    ASSIGN_OR_RETURN(const pd::v1::TsoResponse now,
+                     calls.Call(&pd::PdClient::Tso, pd::v1::TsoRequest()));
+    if (at_ts < now.history_ts()) {
+      return UnreadableTimeError(at_ts, "a restore, an import or a recovery changed the cluster at",
+                                 now.history_ts());
+    }
+  }
   return std::make_unique<HeldSnapshot>(calls, cluster_id, std::move(hold), std::move(user_rows));
 }
 

@@ -1,5 +1,5 @@
 // The rows of a running cluster at one timestamp. Its spans are the regions. It also has the rows
-// of the users that PD had just after that timestamp.
+// of the users that PD had when the snapshot was taken.
 //
 // The snapshot holds back garbage collection, and renews this hold while it exists. The hold ends
 // with the destructor, or by itself soon after the process has died. Scans outlast elections,
@@ -21,9 +21,11 @@ class ClusterSnapshot : public RowSource {
  public:
   // The objects of `access` must outlive the snapshot. FailedPrecondition if a restore has closed
   // the cluster, PermissionDenied unless the caller is an administrator. Take(), Spans() and Scan()
-  // call `progress` only while they wait for the cluster.
+  // call `progress` only while they wait for the cluster. `at_ts` is a past timestamp, or 0 for
+  // now. OutOfRange if its versions are gone.
   static absl::StatusOr<std::unique_ptr<ClusterSnapshot>> Take(const ClusterAccess& access,
-                                                               Progress& progress = NoProgress());
+                                                               Progress& progress = NoProgress(),
+                                                               uint64_t at_ts = 0);
 
   virtual uint64_t cluster_id() const = 0;
 

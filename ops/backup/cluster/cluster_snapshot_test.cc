@@ -48,6 +48,21 @@ TEST_CASE("a snapshot has the rows of its time, without those of gateways", "[ba
   REQUIRE_OK(snapshot->NoteBackup(1));  // This PD doesn't know the call.
 }
 
+TEST_CASE("a snapshot of a past time needs the versions of that time", "[backup]") {
+  TestCluster cluster;
+  const TestRows rows = {{"a", {"1", 0}}};
+  cluster.Put(rows);
+  const uint64_t past_ts = cluster.world.NextTimestamp();
+  cluster.Put({{"a", {"later", 0}}});
+  const auto take = [&](uint64_t ts) {
+    return ClusterSnapshot::Take(cluster.Access(), NoProgress(), ts);
+  };
+  CHECK(RowsOf(*take(past_ts).value()).value() == rows);
+  CHECK(Says(take(2 * past_ts).status(), "choose an earlier time"));
+  cluster.pd.gc_limit_ts = past_ts + 1;
+  CHECK(Says(take(past_ts).status(), "--gc-lag"));
+}
+
 TEST_CASE("a snapshot's scans outlast splits, merges, lost replies and elections", "[backup]") {
   Random random(GENERATE(1, 2, 3));
   TestCluster cluster({"key001000"});

@@ -1,6 +1,7 @@
 #include "ops/backup/cluster/snapshot_hold.h"
 
 #include "engine/base/mutex.h"
+#include "ops/backup/changes/times.h"
 #include "percolator/client/client.h"
 #include "percolator/client/routing/timer.h"
 
@@ -59,14 +60,20 @@ class SnapshotHold::Renewal : public std::enable_shared_from_this<Renewal> {
   bool is_released_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
-absl::StatusOr<std::unique_ptr<SnapshotHold>> SnapshotHold::Take(const ClusterCalls& calls) {
+absl::StatusOr<std::unique_ptr<SnapshotHold>> SnapshotHold::Take(const ClusterCalls& calls,
+                                                                 uint64_t at_ts) {
   for (int attempt = 0; attempt < kHoldAttemptsMax; ++attempt) {
     ASSIGN_OR_RETURN(const mvcc::Timestamp now, calls.GetTimestamp());
+    if (at_ts > now.bits()) return UnreadableTimeError(at_ts, "PD's time is only", now.bits());
     pd::v1::HoldGcRequest request;
     request.set_name(fmt::format("backup-{}", now.bits()));  // Nobody else has this timestamp.
-    request.set_start_ts(now.bits());
+    request.set_start_ts(at_ts != 0 ? at_ts : now.bits());
     request.set_ttl_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(kLifetime)));
     ASSIGN_OR_RETURN(const pd::v1::HoldGcResponse held, calls.Call(&pd::PdClient::HoldGc, request));
+    if (at_ts != 0 && held.gc_limit_ts() > at_ts) {
+      return UnreadableTimeError(at_ts, "garbage collection (PD's --gc-lag) has reached",
+                                 held.gc_limit_ts());
+    }
     if (held.gc_limit_ts() > now.bits()) continue;
     auto renewal = std::make_shared<Renewal>(calls.access(), std::move(request));
     renewal->Schedule();
@@ -75,6 +82,12 @@ absl::StatusOr<std::unique_ptr<SnapshotHold>> SnapshotHold::Take(const ClusterCa
   return UnavailableError(
       "garbage collection has passed each new snapshot before PD could set its service safe point\n"
       "start PD with a longer --gc-lag");
+}
+
+absl::Status UnreadableTimeError(uint64_t at_ts, std::string_view cause, uint64_t bound_ts) {
+  return absl::OutOfRangeError(fmt::format("{} can't be backed up: {} {}\nchoose {} time",
+                                           TimeText(at_ts), cause, TimeText(bound_ts),
+                                           at_ts < bound_ts ? "a later" : "an earlier"));
 }
 
 SnapshotHold::~SnapshotHold() { renewal_->Release(); }

@@ -16,13 +16,17 @@
 
 namespace nokv::backup {
 
+// Says that a snapshot at `at_ts` lies beyond `bound_ts`, whose date follows the words of `cause`.
+absl::Status UnreadableTimeError(uint64_t at_ts, std::string_view cause, uint64_t bound_ts);
+
 class SnapshotHold {
  public:
   static constexpr absl::Duration kLifetime = absl::Seconds(30);
   static constexpr absl::Duration kRenewalPeriod = absl::Seconds(3);
 
-  // Gets a new timestamp and holds it.
-  static absl::StatusOr<std::unique_ptr<SnapshotHold>> Take(const ClusterCalls& calls);
+  // Holds `at_ts`, or a new timestamp if that is 0. OutOfRange if `at_ts` can't be read.
+  static absl::StatusOr<std::unique_ptr<SnapshotHold>> Take(const ClusterCalls& calls,
+                                                            uint64_t at_ts);
 
   // Releases the hold. If PD doesn't answer, the hold ends after kLifetime.
   ~SnapshotHold();

@@ -33,3 +33,12 @@ tests:
       - {expr: *firing, eval_time: 25h55m, exp_samples: []}
       - {expr: *firing, eval_time: 26h5m, exp_samples: [{labels: '{alertname="NokvBackupMissing"}', value: 1}]}
       - {expr: *firing, eval_time: 26h35m, exp_samples: []}
+
+  - name: a continuous backup stops, and is forgotten
+    interval: 5m
+    input_series:
+      - {series: 'nokv_pd_continuous_backup_timestamp_seconds{instance="a"}', values: 0 298 598 598 598 0}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="NokvBackupLags"}', value: 1}]}
+      - {expr: *firing, eval_time: 25m, exp_samples: []}

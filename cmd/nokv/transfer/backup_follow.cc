@@ -1,0 +1,135 @@
+// `nokv backup follow`: one thread stores the changes, and another makes the full backups.
+#include "cmd/nokv/cluster_flags.h"
+#include "cmd/nokv/layout.h"
+#include "cmd/nokv/transfer/backup.h"
+#include "cmd/nokv/transfer/progress_line.h"
+#include "ops/backup/changes/timeline.h"
+#include "ops/backup/cluster/cluster_feed.h"
+#include "ops/backup/cluster/cluster_users.h"
+#include "ops/backup/rows/background_job.h"
+#include "pd/timestamp.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cstdio>
+#include <sys/stat.h>
+
+namespace nokv::cli {
+namespace {
+
+// The follower notices within this time that somebody has deleted a segment or a full backup.
+constexpr absl::Duration kChainCheckPeriod = absl::Minutes(10);
+constexpr absl::Duration kFollowRetryTime = absl::Seconds(1);
+
+// Makes a full backup if one is due. Returns the time until the next look.
+absl::StatusOr<absl::Duration> BackUpIfDue(const BackupFlags& flags, absl::Duration period,
+                                           const backup::ClusterCalls& calls,
+                                           backup::SegmentWriter& writer) {
+  ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kList));
+  ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
+  if (timeline.index().chains.empty()) return backup::SegmentWriter::kIdlePeriod;
+  const std::vector<backup::ArchiveInfo> bases = timeline.BasesOf(timeline.index().chains.back());
+  writer.set_base_ts(bases.empty() ? 0 : bases.front().timestamp);
+  if (!bases.empty()) {
+    ASSIGN_OR_RETURN(const mvcc::Timestamp now, calls.GetTimestamp());
+    const absl::Duration left = absl::Milliseconds(pd::PhysicalMs(bases.back().timestamp)) +
+                                period - absl::Milliseconds(now.millis());
+    if (left > absl::ZeroDuration()) return std::min(left, kChainCheckPeriod);
+  }
+  RETURN_IF_ERROR(RunBackupCreate(flags));
+  std::fflush(stdout);
+  return absl::ZeroDuration();
+}
+
+// Runs until the command is stopped.
+absl::Status KeepFullBackups(const BackupFlags& flags, absl::Duration period,
+                             const backup::ClusterCalls& calls, backup::SegmentWriter& writer) {
+  absl::Duration pause = absl::InfiniteDuration();
+  absl::Duration retry_time = kFollowRetryTime;
+  for (uint64_t chain = 0;;) {
+    const backup::Stopwatch waiting(calls.access().clock);
+    do {
+      RETURN_IF_ERROR(calls.Pause());
+    } while (chain == writer.chain() && waiting.time() < pause);
+    chain = writer.chain();
+    const absl::StatusOr<absl::Duration> next = BackUpIfDue(flags, period, calls, writer);
+    retry_time = next.ok() ? kFollowRetryTime : std::min(2 * retry_time, kChainCheckPeriod);
+    pause = next.value_or(retry_time);
+    if (next.ok() || absl::IsCancelled(next.status())) continue;
+    calls.progress().Say(fmt::format("WARNING: the full backup is repeated in {}: {}",
+                                     absl::FormatDuration(pause),
+                                     StdView(next.status().message())));
+  }
+}
+
+// Ends at failures that need other settings or credentials, and outlasts all others.
+absl::Status StoreChanges(backup::SegmentWriter& writer, backup::Progress& progress) {
+  absl::StatusCode reported = absl::StatusCode::kOk;
+  while (progress.Advance(0).ok()) {
+    absl::Status status = writer.Step();
+    if (absl::IsCancelled(status)) break;
+    if (absl::IsAlreadyExists(status) || absl::IsPermissionDenied(status) ||
+        absl::IsUnauthenticated(status) ||
+        (!status.ok() && writer.chain() == 0 && !backup::IsPassing(status))) {
+      return status;
+    }
+    if (std::exchange(reported, status.code()) != status.code()) {
+      progress.Say(status.ok() ? "following again"
+                               : fmt::format("WARNING: retrying: {}", StdView(status.message())));
+    }
+    if (!status.ok()) SystemClock().SleepFor(kFollowRetryTime);
+  }
+  return writer.Flush();
+}
+
+absl::Status FollowCluster(const BackupFlags& flags, absl::Duration period, absl::Duration hold,
+                           const backup::ClusterCalls& calls) {
+  ASSIGN_OR_RETURN(const uint64_t cluster_id, calls.GetClusterId());
+  RETURN_IF_ERROR(backup::CheckIsAdministrator(calls, "a backup"));
+  const std::string place = BackupsPath(flags);
+  backup::ClusterFeed feed(calls, place, hold);
+  if (flags.forgets) {
+    RETURN_IF_ERROR(feed.Hold(0));
+    PrintLine(flags.json ? JsonText({{"forgotten", place}})
+                         : "the cluster expects no continuous backup to " + place);
+    return absl::OkStatus();
+  }
+  ::umask(::umask(S_IRWXO) | S_IRWXO);  // The segments have the hashes of passwords.
+  const absl::Status suits = OpenArchive(flags, backup::Archive::Use::kList).status();
+  if (!absl::IsNotFound(suits)) RETURN_IF_ERROR(suits);
+  ASSIGN_OR_RETURN(const auto store, OpenBackupStore(flags, backup::Archive::Use::kAdd));
+  backup::SegmentWriter writer(*store, feed, calls.access().clock, calls.progress());
+  RETURN_IF_ERROR(writer.Open(cluster_id));
+  calls.progress().Say(
+      fmt::format("storing the changes of cluster {:016x} in {}", cluster_id, place));
+
+  const std::unique_ptr<Executor> thread = NewThreadPool(1);
+  backup::BackgroundJob full_backups(*thread);
+  full_backups.Submit([&] { return KeepFullBackups(flags, period, calls, writer); });
+  absl::Status status = StoreChanges(writer, calls.progress());
+  CancelProgress();
+  return status;
+}
+
+}  // namespace
+
+absl::Status RunBackupFollow(const BackupFlags& flags) {
+  RETURN_IF_ERROR(CheckIsNamed(flags.backups, "--backups"));
+  if (!flags.names_cluster()) {
+    return WithHint(InvalidArgumentError("--pd-addr or --config is required"),
+                    "name a cluster; for an embedded database, use `nokv backup create`");
+  }
+  ASSIGN_OR_RETURN(const absl::Duration period, TimeOf("--full-every", flags.full_every));
+  ASSIGN_OR_RETURN(const absl::Duration hold, TimeOf("--hold", flags.hold));
+  if (hold < absl::Seconds(1) || hold > absl::Hours(24)) {
+    return InvalidArgumentError("--hold {} is out of range\nchoose 1s to 24h", flags.hold);
+  }
+  RETURN_IF_ERROR(BackupPdAddress(flags).status());
+  const auto progress = ShowProgress({.json = flags.json, .shows_steps = false});
+  return WithClusterAccess(flags, [&](const backup::ClusterAccess& access) {
+    return FollowCluster(flags, period, hold, backup::ClusterCalls(access, *progress));
+  });
+}
+
+}  // namespace nokv::cli

@@ -1,0 +1,39 @@
+// The changes of a running cluster for a continuous backup: a watch of all keys, and PD's users.
+//
+// Thread-safety: none. Calls block.
+#pragma once
+
+#include "ops/backup/changes/segment_writer.h"
+#include "ops/backup/cluster/cluster_calls.h"
+#include "percolator/client/watch/watch.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace nokv::backup {
+
+class ClusterFeed final : public ChangeFeed {
+ public:
+  // `place` names the hold. It keeps at most `history` of old versions.
+  ClusterFeed(const ClusterCalls& calls, std::string_view place, absl::Duration history);
+
+  absl::StatusOr<FeedPosition> Next(const FeedPosition& from, ChangeVisitor visit) override;
+
+  absl::Status Hold(uint64_t ts) override;  // 0 releases the hold.
+
+ private:
+  absl::StatusOr<client::WatchBatch> NextBatch(const FeedPosition& from);
+  absl::Status PollUsers(ChangeVisitor visit);
+
+  const ClusterCalls calls_;
+  pd::v1::HoldGcRequest hold_;
+  std::optional<client::Watcher> watcher_;
+  std::optional<uint64_t> users_version_;
+  Stopwatch since_users_;
+  bool was_batch_small_ = false;
+  bool is_stuck_ = false;
+};
+
+}  // namespace nokv::backup
