@@ -34,6 +34,7 @@ Installs what is missing (with apt), builds what the kinds need and tests it. Wi
   long           a hundred kills, long simulations, long load
   fuzz           libFuzzer on the readers of RDB files, dumps and backups, a minute each
   redis-versions data moves to and from Redis 8 and Valkey 9 (needs micromamba)
+  s3             backups in a real server of S3 on this machine: SeaweedFS (needs micromamba)
   upgrade        an embedded database and a running cluster go from the programs of an older commit to
                  these (needs the history of the repository)
   package        the Debian packages, and the library built alone, on a new Debian 12 in a chroot (needs root)
@@ -62,7 +63,7 @@ release_kinds=(unit sim crash integration lint bench-smoke)
 all_kinds=(tidy headers asan-all tsan-all release faults)
 if [[ $* == everything ]]; then
   exec tests/everything.sh "${all_kinds[@]}" asan-daemons tsan-daemons \
-    upgrade redis-versions kubernetes docker package fuzz fresh-machine debian-13 arm64 long
+    upgrade redis-versions s3 kubernetes docker package fuzz fresh-machine debian-13 arm64 long
 fi
 kinds=()
 for kind in "$@"; do
@@ -156,7 +157,7 @@ for kind in "${kinds[@]}"; do
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | faults | long) labels+=("$kind") ;;
     asan | asan-all | asan-daemons | tsan | tsan-all | tsan-daemons | tidy | tidy-changed | headers) ;;
-    fuzz | redis-versions | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
+    fuzz | redis-versions | s3 | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
     -h | --help)
       usage
       exit 0
@@ -204,6 +205,10 @@ for kind in "${kinds[@]}"; do
     redis-versions)
       build release nokv nokv-redis nokv-config
       test_script tests/redis_versions.sh
+      ;;
+    s3)
+      build release nokv nokv-redis nokv-config
+      test_script tests/s3.sh build/release/bin
       ;;
     kubernetes)
       build release nokv nokv-redis steady_writer

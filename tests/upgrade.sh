@@ -52,6 +52,7 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
     "$last_commit")
       build "$from" --target nokv nokv-config nokv-redis
       python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
+      python3 tests/integration/run backup_upgrade_test "$programs" "$old"
       python3 tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
       ;;
     *)

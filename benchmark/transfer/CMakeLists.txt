@@ -10,7 +10,10 @@ if(TARGET nokv-cluster-bench)
     add_test(NAME sizes_benchmark_smoke
       COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sizes.py
         --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR} --megabytes 2)
-    set_tests_properties(backup_benchmark_smoke sizes_benchmark_smoke PROPERTIES
+    add_test(NAME bucket_benchmark_smoke
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/bucket.py
+        --bin $<TARGET_FILE_DIR:nokv> --dir ${CMAKE_CURRENT_BINARY_DIR} --megabytes 2 --runs 1 --only-bucket)
+    set_tests_properties(backup_benchmark_smoke bucket_benchmark_smoke sizes_benchmark_smoke PROPERTIES
       LABELS bench-smoke TIMEOUT 300 SKIP_RETURN_CODE 77 RESOURCE_LOCK waiting_cluster)
   endif()
 endif()

@@ -60,6 +60,7 @@ nokv_cluster_test(cluster_api_test WAITS)
 nokv_cluster_test(tls_refusals_test)
 nokv_cluster_test(tls_issuers_test)
 nokv_cluster_test(backup_modes_test)
+nokv_cluster_test(bucket_backup_test WAITS)
 nokv_cluster_test(users_test WAITS)
 nokv_cluster_test(gateway_api_test WAITS)
 nokv_cluster_test(caches_test)
@@ -155,7 +156,7 @@ endif()
 set_property(TEST backup_command_test cluster_api_test cluster_grpc_test cluster_regions_test cluster_test
   cluster_txn_test gateway_api_test pd_group_test redis_cluster_messages_test redis_cluster_test users_test
   store_threads_test watch_service_test
-  grpc_calls_test APPEND PROPERTY LABELS daemons)
+  bucket_backup_test grpc_calls_test APPEND PROPERTY LABELS daemons)
 
 # The same tests with longer runs.
 function(nokv_cluster_test_long name)

@@ -99,7 +99,7 @@ absl::Status PartFiles::RemoveUnfinished() const {
 absl::Status PartWriter::Begin() {
   if (!parts_.is_in_bucket()) return parts_.RemoveUnfinished();
   return parts_.List([&](const ContentHash& name, uint64_t size_bytes) {
-    sizes_in_bucket_[Shortened(name)] = size_bytes;
+    if (size_bytes > 0) sizes_in_bucket_[Shortened(name)] = size_bytes;
     return true;
   });
 }

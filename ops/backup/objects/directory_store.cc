@@ -20,9 +20,7 @@ class DirectoryStore final : public ObjectStore {
   }
 
   absl::Status Create(const std::string& name, std::string_view bytes) override {
-    absl::Status status = Write(name, bytes, IfPresent::kFail);
-    // A backup that has begun meanwhile removes unfinished files.
-    if (absl::IsNotFound(status)) status = Write(name, bytes, IfPresent::kFail);
+    const absl::Status status = Write(name, bytes, IfPresent::kFail);
     RETURN_IF_ERROR(absl::IsAlreadyExists(status) ? CheckHasBytes(name, bytes) : status);
     return Sync(FolderOf(name));
   }
@@ -75,7 +73,18 @@ class DirectoryStore final : public ObjectStore {
     return absl::OkStatus();
   }
 
+  // Another process may have removed the unfinished file or an empty folder.
   absl::Status Write(const std::string& name, std::string_view bytes, IfPresent if_present) {
+    absl::Status status = WriteOnce(name, bytes, if_present);
+    if (!absl::IsNotFound(status) || !files_.Exists(root_)) return status;
+    {
+      MutexLock lock(mutex_);
+      folders_.clear();
+    }
+    return WriteOnce(name, bytes, if_present);
+  }
+
+  absl::Status WriteOnce(const std::string& name, std::string_view bytes, IfPresent if_present) {
     RETURN_IF_ERROR(CreateFolder(kUnfinishedFolder));
     RETURN_IF_ERROR(CreateFolder(FolderOf(name)));
     const std::string path = PathOf(name);

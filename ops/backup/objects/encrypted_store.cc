@@ -161,18 +161,28 @@ class EncryptedStore final : public ObjectStore {
   std::string header_;
 };
 
-// Tests the key of a store without its mark on the first backup, whose name begins with a digit.
-absl::Status CheckUnmarked(ObjectStore& base, ObjectStore& encrypted) {
+absl::Status MissingKeyError(const ObjectStore& store) {
+  return PermissionDeniedError("{}: the backups are encrypted\nname their key with --key-file",
+                               store.PathOf(""));
+}
+
+// Judges a store without its mark by the first backup, whose name begins with a digit. `encrypted`
+// is null if there is no key.
+absl::Status CheckUnmarked(ObjectStore& base, ObjectStore* encrypted) {
   return base.List({}, [&](const ObjectInfo& object) -> absl::StatusOr<bool> {
     if (!absl::ascii_isdigit(static_cast<unsigned char>(object.name[0]))) return true;
-    ASSIGN_OR_RETURN(const std::string bytes, base.Get(object.name, kSealedBytesMax));
-    if (!bytes.starts_with(kSealMagic)) {
+    const absl::StatusOr<std::string> bytes = base.Get(object.name, kSealedBytesMax);
+    const bool is_sealed = bytes.ok() && bytes->starts_with(kSealMagic);
+    if (encrypted == nullptr && is_sealed) return MissingKeyError(base);
+    if (encrypted == nullptr) return false;
+    RETURN_IF_ERROR(bytes.status());
+    if (!is_sealed) {
       return PermissionDeniedError(
           "{}: has files that are not encrypted\n"
           "leave out --key-file, or choose a new place for encrypted backups",
           base.PathOf(""));
     }
-    RETURN_IF_ERROR(encrypted.Get(object.name, kSealedBytesMax).status());
+    RETURN_IF_ERROR(encrypted->Get(object.name, kSealedBytesMax).status());
     return false;
   });
 }
@@ -202,10 +212,9 @@ absl::StatusOr<std::shared_ptr<ObjectStore>> WithEncryption(std::shared_ptr<Obje
   constexpr uint64_t kMarkBytesMax = 4096;
   if (!encryption.key.has_value()) {
     const absl::Status mark = base->Get(kEncryptionMark, kMarkBytesMax).status();
-    if (absl::IsNotFound(mark)) return base;
-    RETURN_IF_ERROR(mark);
-    return PermissionDeniedError("{}: the backups are encrypted\nname their key with --key-file",
-                                 base->PathOf(""));
+    if (!absl::IsNotFound(mark)) return mark.ok() ? MissingKeyError(*base) : mark;
+    if (encryption.will_write) RETURN_IF_ERROR(CheckUnmarked(*base, nullptr));
+    return base;
   }
   std::shared_ptr<ObjectStore> store = NewEncryptedStore(base, *encryption.key);
   const absl::Status mark = store->Get(kEncryptionMark, kMarkBytesMax).status();
@@ -215,7 +224,7 @@ absl::StatusOr<std::shared_ptr<ObjectStore>> WithEncryption(std::shared_ptr<Obje
                          StdView(mark.message()));
   }
   if (!absl::IsNotFound(mark)) return mark;
-  RETURN_IF_ERROR(CheckUnmarked(*base, *store));
+  RETURN_IF_ERROR(CheckUnmarked(*base, store.get()));
   if (encryption.will_write) RETURN_IF_ERROR(store->Create(kEncryptionMark, ""));
   return store;
 }

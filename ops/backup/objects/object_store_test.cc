@@ -110,10 +110,10 @@ TEST_CASE("a store is opened only with its own key", "[objects]") {
   CHECK_THAT(open(BackupKey{1}), Contains("not encrypted"));
   REQUIRE_OK(StoreOn(files, true)->Put("000001.cluster", "list"));
   for (int is_marked = 0; is_marked < 2; ++is_marked) {
+    CHECK_THAT(open({}), Contains("are encrypted"));
     CHECK_THAT(open(BackupKey{2}), Contains("another key"));
     CHECK(open(BackupKey{1}) == "OK");
   }
-  CHECK_THAT(open({}), Contains("are encrypted"));
   CHECK(ParseBackupKey("01" + std::string(62, '0') + "\r\n").value() == BackupKey{1});
   CHECK_FALSE(ParseBackupKey(std::string(63, '0')).has_value());
   CHECK_FALSE(ParseBackupKey(std::string(64, 'g')).has_value());
