@@ -6,6 +6,7 @@
 #include "ops/backup/archive/file_rows.h"
 
 #include <string>
+#include <sys/stat.h>
 #include <utility>
 #include <vector>
 
@@ -71,6 +72,7 @@ absl::StatusOr<std::unique_ptr<backup::StoredBackup>> StageBackup(const BackupFl
                                                  backup::NewDirectory::Leftovers::kRemove);
     if (!directory.ok()) return WithHint(directory.status(), kHint);
     staged = std::make_unique<StagedBackup>(*std::move(directory), rows.Fingerprint());
+    ::chmod(staged->path().c_str(), S_IRWXU);  // The copy is not encrypted.
     const absl::Status status = ExtractFiles(rows, staged->path(), *ShowBackupProgress(flags));
     return absl::IsResourceExhausted(status) ? WithHint(status, kHint) : status;
   };

@@ -35,7 +35,7 @@ def setUpModule():
     unittest.addModuleCleanup(SHARED.close)
     root = SHARED.enter_context(redis_server.scratch())
     cluster = SHARED.enter_context(processes.Cluster(cluster_case.PROGRAMS, f"{root}/cluster", 1))
-    cluster.start()
+    assert cluster.start().ask("FLUSHALL") == b"+OK\r\n"
     gateway = redis_server.Nokv(program("nokv-redis"), f"{root}/db", "--memory", "64MiB")
     SHARED.callback(gateway.kill)
     for key, value in VALUES.items():
