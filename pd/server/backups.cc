@@ -33,12 +33,9 @@ absl::StatusOr<RestoreStatus> Backups::SetRestore(const RestoreChange& change) {
     if (change.kind != Kind::kEnd && !restore_.DoStoresKeepStages(state_.cluster, now_ms)) {
       stamped.stage_ts = RestoreStage::kUnordered;
     }
-    // A restore that ends before it has written, as in a cluster with data, keeps the history.
-    const bool ends_writing = change.kind == Kind::kEnd && restore_.running().has_value() &&
-                              state_.history_ts >= restore_.running()->stage_ts;
     ASSIGN_OR_RETURN(const bool is_changed, restore_.Apply(stamped, wall_ms));
-    const bool is_new_history =
-        ends_writing || (change.kind == Kind::kUpdate && change.begins_writing);
+    const bool is_new_history = (change.kind == Kind::kEnd && is_changed) ||
+                                (change.kind == Kind::kUpdate && change.begins_writing);
     if (is_new_history) state_.BeginHistoryLocked(now_ts);
     if (is_changed || is_new_history) ++restore_changes_;
     status = {.restore = restore_.running(),

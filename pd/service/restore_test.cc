@@ -138,12 +138,10 @@ class Machine {
   std::optional<Service> service_;
 };
 
-TEST_CASE("a restore that writes begins a new history, durably", "[pd][service]") {
+TEST_CASE("a restore begins a new history, durably", "[pd][service]") {
   Machine pd;
   pd.Exchange({1, 2, 3});
   const auto history = [&] { return pd.Call(&Service::Tso, v1::TsoRequest())->history_ts(); };
-  REQUIRE(pd.Begin(6, "refused").ok());
-  REQUIRE(pd.End(6).ok());
   REQUIRE(history() == 0);
 
   REQUIRE(pd.Begin(7, "backup").ok());

@@ -16,6 +16,8 @@ namespace {
 constexpr absl::Duration kMirrorRetryDelay = absl::Seconds(1);
 constexpr uint64_t kMirrorLagMsMax = 3000;  // An idle watch stays within this.
 
+}  // namespace
+
 // Rows with their size, and an index of their expiries.
 class MirrorTable {
  public:
@@ -54,8 +56,6 @@ class MirrorTable {
   std::set<std::pair<uint64_t, std::string_view>> expiries_;  // The keys point into `rows_`.
   size_t size_bytes_ = 0;
 };
-
-}  // namespace
 
 // One call of the client is in flight at a time. All functions need `mutex`.
 class Mirror::State : public std::enable_shared_from_this<State> {

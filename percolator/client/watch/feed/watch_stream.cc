@@ -123,7 +123,18 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
     checked_ = {.commit = request_.after.bits()};
     progress_nanos_ = environment_.now_nanos();
     feeds_ = std::make_shared<StoreFeeds>(core_, request_,
-                                          [this](const absl::Status& status) { Advance(status); });
+                                          [this](const absl::Status& status) { TakeNews(status); });
+  }
+
+  // Stores also refuse a position from before a restore that has ended. Waiting doesn't help then.
+  void TakeNews(const absl::Status& status) {
+    if (!IsBeingRestored(status)) return Advance(status);
+    feeds_.reset();
+    core_.timestamps.Get(environment_.DeadlineAfter(absl::Seconds(1)),
+                         WhileAlive(weak_from_this(), [this, status](const auto&) {
+                           failure_.Update(CheckHistory());
+                           Advance(status);
+                         }));
   }
 
   void Hold() {
@@ -145,7 +156,8 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
 
   absl::Status TakeHold(const HoldReply& reply) {
     RETURN_IF_ERROR(failure_);
-    if (!feeds_ && reply.ok()) {
+    const bool is_first = checked_.commit == 0;
+    if (is_first && reply.ok()) {
       if (reply->gc_limit_ts() > request_.after.bits()) {
         return HistoryCollectedError(request_.after.bits(), reply->gc_limit_ts());
       }
@@ -153,7 +165,8 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
     }
     // A failed renewal doesn't end the watch: the stores notice if history is lost.
     const bool is_away = MayTryAgain(reply.status()) && !absl::IsResourceExhausted(reply.status());
-    if (!feeds_ && (!is_away || environment_.now_nanos() >= deadline_nanos_)) return reply.status();
+    if (is_first && !reply.ok() && (!is_away || environment_.now_nanos() >= deadline_nanos_))
+      return reply.status();
     environment_.After(is_away ? absl::Milliseconds(500) : request_.hold_ttl / 10,
                        WhileAlive(weak_from_this(), [this] { Hold(); }));
     return absl::OkStatus();
