@@ -63,6 +63,10 @@ test_packages=(
   flake8
   fonts-liberation
   git
+  golang-github-golang-protobuf-1-5-dev
+  golang-go
+  golang-google-grpc-dev
+  golang-google-protobuf-dev
   iproute2
   libclang-rt-dev
   libcpp-httplib-dev
@@ -75,19 +79,26 @@ test_packages=(
   openssl
   procps
   prometheus
+  protoc-gen-go
   python3
   python3-celery
   python3-grpc-tools
   python3-grpcio
+  python3-gunicorn
+  python3-pip
   python3-redis
   python3-rq
   python3-selenium
+  python3-setuptools
+  python3-wheel
   python3-yaml
   redis-server
   redis-tools
   ruby-sidekiq
   shellcheck
 )
+# Debian's npm conflicts with a Node.js from another source.
+command -v npm >/dev/null || test_packages+=(nodejs npm)
 
 # Needed to build the engine for arm64 on another machine, and to run its tests there.
 arm64_packages=(

@@ -102,6 +102,10 @@ if(TARGET nokv_client_grpc AND NOKV_INSTALL AND NOT NOKV_SANITIZE)
   set_tests_properties(client_example_test PROPERTIES FIXTURES_REQUIRED consumer)
 endif()
 
+if(TARGET nokv_client_grpc AND NOT NOKV_SANITIZE)
+  add_subdirectory(clients)
+endif()
+
 # C++ programs for tests with more or faster clients than Python allows.
 if(TARGET nokv_client_grpc)
   add_executable(transaction_clients programs/transaction_clients.cc)

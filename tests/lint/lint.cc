@@ -120,7 +120,7 @@ bool IsOurText(const fs::path& path) {
 }
 
 bool IsForeignFolder(const fs::path& path) {
-  static const std::set<std::string> kForeign = {"build", "artifacts", "nokv-data"};
+  static const std::set<std::string> kForeign = {"build", "artifacts", "nokv-data", "node_modules"};
   const std::string name = path.filename();
   return kForeign.contains(name) || (name.starts_with('.') && name != ".ci");
 }

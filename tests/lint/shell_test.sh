@@ -8,7 +8,7 @@ if ! command -v shellcheck >/dev/null; then
   exit 77
 fi
 # Scripts without a suffix, as those of the Debian package, are executable.
-find . \( -path ./build -o -path ./.git \) -prune -o \
+find . \( -path ./build -o -path ./.git -o -name node_modules \) -prune -o \
   -type f \( -name "*.sh" -o -name "*.bash" -o -perm -u+x ! -name "*.*" \) -print0 |
   xargs -0 grep --files-without-match --null '^#!.*python' |
   xargs -0 shellcheck --external-sources

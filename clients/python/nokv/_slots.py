@@ -1,0 +1,81 @@
+"""The two ways to wait: in a thread, and in an event loop.
+
+All logic is written once, as coroutines that wait only for slots. A ThreadSlot blocks instead of
+suspending, so `block` can run these coroutines without an event loop.
+"""
+
+import asyncio
+import contextlib
+import queue
+from collections.abc import Awaitable, Iterable
+from typing import Any, TypeVar, Union, cast
+
+T = TypeVar("T")
+
+
+class ThreadSlot:
+    """Takes one result to a waiting thread."""
+
+    loop = None
+
+    def __init__(self) -> None:
+        self._results: queue.SimpleQueue[object] = queue.SimpleQueue()
+
+    def fill(self, result: object) -> None:
+        self._results.put(result)
+
+    async def wait(self, seconds: float) -> Any:
+        """Returns the result, or None after the time."""
+        try:
+            return self._results.get(timeout=max(seconds, 0))
+        except queue.Empty:
+            return None
+
+
+class LoopSlot:
+    """Takes one result to a waiting task."""
+
+    def __init__(self) -> None:
+        self.loop = asyncio.get_running_loop()
+        self._result = self.loop.create_future()
+
+    def fill(self, result: object) -> None:
+        if not self._result.done():
+            self._result.set_result(result)
+
+    async def wait(self, seconds: float) -> Any:
+        timer = self.loop.call_later(seconds, self.fill, None)
+        try:
+            return await self._result
+        finally:
+            timer.cancel()
+
+
+Slot = Union[ThreadSlot, LoopSlot]
+
+
+def deliver(results: Iterable[tuple[Slot, object]]) -> None:
+    """Fills slots from any thread. Wakes each event loop only once."""
+    batches: dict[asyncio.AbstractEventLoop, list[tuple[Slot, object]]] = {}
+    for slot, result in results:
+        if slot.loop is None:
+            slot.fill(result)
+        else:
+            batches.setdefault(slot.loop, []).append((slot, result))
+    for loop, batch in batches.items():
+        with contextlib.suppress(RuntimeError):  # The loop is closed.
+            loop.call_soon_threadsafe(_fill_all, batch)
+
+
+def _fill_all(batch: list[tuple[Slot, object]]) -> None:
+    for slot, result in batch:
+        slot.fill(result)
+
+
+def block(work: Awaitable[T]) -> T:
+    """Runs a coroutine that waits only for ThreadSlots."""
+    try:
+        work.__await__().send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("a blocking call was suspended")
