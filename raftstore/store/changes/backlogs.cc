@@ -9,6 +9,7 @@ namespace {
 constexpr uint64_t kBacklogStepRecords = 16'384;  // Other reads get the thread between steps.
 constexpr size_t kBacklogsMax = 128;              // Each may have an open file.
 constexpr uint64_t kBacklogUnusedNanos = 30'000'000'000;
+constexpr uint64_t kScanUnwantedNanos = 5'000'000'000;
 
 }  // namespace
 
@@ -19,6 +20,7 @@ struct Backlogs::Running {
   Families families;
   std::unique_ptr<nokv::Snapshot> state;
   BacklogScan scan;
+  std::shared_ptr<const std::atomic<bool>> is_cancelled;
   std::function<void(const absl::StatusOr<std::shared_ptr<const Backlog>>&, uint64_t records)> done;
 };
 
@@ -46,8 +48,11 @@ std::shared_ptr<const Backlog> Backlogs::Find(uint64_t group, const RowRange& ro
 
 void Backlogs::Scan(uint64_t group, RowSet rows, const std::string& after,
                     const std::string& through) {
-  if (!has_room() || !scanning_.insert(group).second) return;
+  if (!has_room() && !IsScanning(group)) return;
   Shared& shared = parts_.shared;
+  const auto [demand, is_new] = scanning_.try_emplace(group);
+  demand->second.wanted_nanos = shared.now_nanos;
+  if (!is_new) return;
   const std::string name = fmt::format("backlog-{}", ++shared.statistics.backlog_scans);
   const SpillFile spill{.files = parts_.dependencies.files,
                         .path = vfs::JoinPath(parts_.dependencies.temporary_directory, name),
@@ -65,6 +70,7 @@ void Backlogs::Scan(uint64_t group, RowSet rows, const std::string& after,
                                              .families = parts_.families,
                                              .state = shared.db.NewSnapshot(),
                                              .scan = BacklogScan(std::move(rows), sorter, spill),
+                                             .is_cancelled = demand->second.is_cancelled,
                                              .done = done}));
 }
 
@@ -72,7 +78,10 @@ void Backlogs::Continue(const std::shared_ptr<Running>& running) {
   running->executor.Submit(Priority::kHigh, [running] {
     const LockIndex no_locks;
     const EngineSnapshot snapshot(running->db, running->families, no_locks, running->state.get());
-    const absl::StatusOr<bool> is_done = running->scan.Step(snapshot, kBacklogStepRecords);
+    const absl::StatusOr<bool> is_done =
+        *running->is_cancelled
+            ? UnavailableError("the search of older versions was stopped; try again")
+            : running->scan.Step(snapshot, kBacklogStepRecords);
     if (is_done.ok() && !*is_done) return Continue(running);
     absl::StatusOr<std::shared_ptr<const Backlog>> backlog = running->scan.Finish();
     if (!is_done.ok()) backlog = is_done.status();
@@ -92,6 +101,11 @@ void Backlogs::Drop(uint64_t group) {
 }
 
 void Backlogs::Trim() {
+  for (const auto& [group, demand] : scanning_) {
+    // A slow consumer may come back, so its scan goes on unless others need the room.
+    const bool is_wanted = parts_.shared.now_nanos - demand.wanted_nanos < kScanUnwantedNanos;
+    if (!is_wanted && !has_room()) *demand.is_cancelled = true;
+  }
   uint64_t bytes = 0;
   for (const Kept& kept : kept_) bytes += kept.backlog->memory_bytes;
   while (!kept_.empty()) {

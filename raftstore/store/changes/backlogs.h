@@ -7,11 +7,12 @@
 #include "raftstore/store/changes/backlog.h"
 #include "raftstore/store/peer/store_parts.h"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 namespace nokv::store {
@@ -33,16 +34,22 @@ class Backlogs {
   bool IsScanning(uint64_t group) const { return scanning_.contains(group); }
 
   // Does nothing without room, or if the group has a scan. The database must now have all changes
-  // of `rows` between the positions.
+  // of `rows` between the positions. Repeat the call while the scan is wanted.
   void Scan(uint64_t group, RowSet rows, const std::string& after, const std::string& through);
 
   void Drop(uint64_t group);
 
-  // Drops unused backlogs, and the least recently used ones above the limits.
+  // Drops unused backlogs, and the least recently used ones above the limits. Cancels scans that
+  // are no longer wanted.
   void Trim();
 
  private:
   struct Running;
+
+  struct Demand {
+    uint64_t wanted_nanos = 0;
+    std::shared_ptr<std::atomic<bool>> is_cancelled = std::make_shared<std::atomic<bool>>(false);
+  };
 
   struct Kept {
     uint64_t group = 0;
@@ -55,8 +62,8 @@ class Backlogs {
 
   const StoreParts& parts_;
   const OnScanned on_scanned_;
-  std::set<uint64_t> scanning_;
-  std::list<Kept> kept_;  // The most recently used one is first.
+  std::map<uint64_t, Demand> scanning_;  // By group.
+  std::list<Kept> kept_;                 // The most recently used one is first.
 };
 
 }  // namespace nokv::store

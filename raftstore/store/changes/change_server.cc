@@ -103,6 +103,10 @@ void ChangeServer::Run(bool has_resolver_news) {
     swept_version_ = resolver_.coverage_version();
     watchers_.Sweep(shared_.now_nanos, resolver_, due_);
     backlogs_.Trim();
+    // Watchers that are still there ask for their scans again.
+    for (auto& [group, waiting] : scanning_) {
+      while (!waiting.empty()) due_.Push(waiting.Pop());
+    }
   }
   while (has_resolver_news && !resolving_.empty()) due_.Push(resolving_.Pop());
   const auto round_nanos = absl::ToInt64Nanoseconds(shared_.options.round_time);

@@ -233,6 +233,30 @@ TEST_CASE("slow reads for watchers delay no write, and all get their turn", "[st
   CHECK(feed.ReadToNow().empty());
 }
 
+TEST_CASE("the scans of watchers that have left make room for others", "[store][changes]") {
+  TestCluster cluster({TestCluster::Region(1, "", "")}, {.recent_commit_bytes_max = 1});
+  RestartAll(cluster);
+  Feed feed(cluster);
+  cluster.MustPut("k", "1");
+  cluster.node(feed.store).holds_reads = true;
+  for (const char* const start : {"a", "b", "c", "d"}) {
+    feed.request.mutable_ranges(0)->set_start_key(start);
+    feed.Take(feed.Call());
+  }
+  ReplyPtr reply = feed.Call();
+  cluster.Pass(absl::Seconds(2));
+  feed.Take(reply);
+  CHECK(feed.page.delay().reason() == kv::v1::CHANGES_DELAY_REASON_CATCHING_UP);
+  feed.request.set_wait_ms(60'000);
+  reply = feed.Call();
+  cluster.Pass(absl::Seconds(10));
+  cluster.node(feed.store).holds_reads = false;
+  cluster.Settle();
+  CHECK(feed.Take(reply) == "k=1 ");
+  CHECK(feed.scans() == 4);
+  CHECK(cluster.StatisticsOf(feed.store).backlog_records == 1);
+}
+
 TEST_CASE("a hint comes after a change, and ends with the leadership", "[store][changes]") {
   TestCluster cluster;
   Feed feed(cluster, "k", "l");
