@@ -116,6 +116,14 @@ for port in 9109 9101 9102 9103 9110; do
   wait_for "port $port is ready" curl --fail --silent "http://127.0.0.1:$port/readyz"
 done
 
+say "systemctl start nokv-backup"
+is_followed() { [[ $(on nokv status --config /etc/nokv/topology.json) == *"continuous, to"* ]]; }
+echo 'OPTIONS="--backups /var/lib/nokv/backups"' >>"$machine/etc/nokv/nokv-backup.env"
+quietly on systemctl start nokv-backup
+wait_for "the changes are stored" is_followed
+quietly on systemctl stop nokv-backup
+quietly on nokv backup follow --config /etc/nokv/topology.json --backups /var/lib/nokv/backups --forget
+
 say "TLS and users"
 # as_told START: runs the line of README.Debian that begins with START, with the variables of tls.env.
 as_told() {

@@ -1,6 +1,7 @@
 """Runs the chart's rendered commands as processes, and follows docs/operate/kubernetes.md under load."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import secrets
@@ -181,6 +182,19 @@ class ProcessTest(unittest.TestCase):
         verified = self.toolbox().exec("nokv", "backup", "verify", "--backups=/backups/nokv")
         self.assertIn("2 backups checked", verified.stdout)
 
+    def follow(self):
+        self.step("run the follower")
+        objects = render(*self.values, "--set=backup.follow=true,backup.folder=followed")
+        self.assertNotIn(("CronJob", "nokv-backup"), objects)
+        pod = self.cluster.pod("follower", objects["Deployment", "nokv-backup"]["spec"]["template"])
+        with contextlib.ExitStack() as stack:
+            stack.callback(stack.enter_context(pod.spawn(pod.container)).kill)
+            wait_until("a time is stored", lambda: "continuous, to /backups/followed" in pod.exec(
+                "nokv", "status", pod.container["args"][0], check=False).stdout)
+        pod.exec(*pod.container["command"], *pod.container["args"], "--forget")
+        self.toolbox().exec("nokv", "backup", "restore", "--backups=/backups/followed", "--at=latest",
+                            "--to=/staging/rescued", "--staging=/staging/changes")
+
     def test_plain_text(self):
         self.cluster = Cluster(self.network, self.folder, has_zones=True)
         self.upgrade(*BACKUPS)
@@ -193,6 +207,7 @@ class ProcessTest(unittest.TestCase):
         self.check_containers()
         self.check_gateways_know_each_other()
         self.back_up()
+        self.follow()
         self.replace_volume_of_first_pd()
         self.replace_volume_of_a_store()
         self.add_and_remove_a_store()

@@ -200,6 +200,8 @@ absl::Status VerifyEmbeddedBackup(const BackupFlags& flags, uint32_t id,
 }
 
 absl::Status TrimChanges(const backup::Archive& archive, backup::Progress& progress) {
+  ASSIGN_OR_RETURN(const uint64_t last, backup::SegmentFiles(*archive.store()).Last());
+  if (last == 0) return absl::OkStatus();
   ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
   return timeline.Trim(*NewThreadPool(backup::kParallelRequests), progress);
 }

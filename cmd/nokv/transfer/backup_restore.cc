@@ -212,8 +212,11 @@ class RestoreRun {
     if (!pd_address_.empty()) {
       const absl::StatusOr<backup::RowSource*> rows = Choose(load);
       RETURN_IF_ERROR(Hinted(rows.status()));
-      ASSIGN_OR_RETURN(result_.users,
-                       FillCluster(pd_address_, credentials_, options_, **rows, *progress_));
+      auto users = FillCluster(pd_address_, credentials_, options_, **rows, *progress_);
+      if (!users.ok() && flags_.at) {
+        return WithHint(users.status(), fmt::format("the same moment is --at {}", result_.at_ts));
+      }
+      ASSIGN_OR_RETURN(result_.users, std::move(users));
       return absl::OkStatus();
     }
     return FillNewDirectory(flags_, [&](backup::NewDirectory& directory) -> absl::Status {

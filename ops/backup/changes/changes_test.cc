@@ -263,7 +263,7 @@ TEST_CASE("every time is restored after outages, lost replies and restarts", "[b
 TEST_CASE("a kill and a power cut after each request lose no reported time", "[backup][crash]") {
   Site site(1);
   site.CatchUp();
-  for (int requests = 1; requests <= 12; ++requests) {
+  for (int requests = 1; requests <= 20; ++requests) {
     site.link.requests_left = requests;
     site.Restart().IgnoreError();
     while (site.link.requests_left > 0) site.Run(1);
@@ -272,6 +272,16 @@ TEST_CASE("a kill and a power cut after each request lose no reported time", "[b
   }
   site.CatchUp();
   site.RequireAllTimesFrom(site.first_ts);
+}
+
+TEST_CASE("the last segment is found across gaps and folders", "[backup]") {
+  vfs::MemFileSystem files;
+  const auto store = NewDirectoryStore(files, "/backups");
+  Random random(1);
+  for (uint64_t number = 9'950; number < 10'100; number += random.OneIn(10) ? 7 : 1) {
+    REQUIRE_OK(store->Put(SegmentFiles::NameOf(number), ""));
+    REQUIRE(SegmentFiles(*store).Last().value() == number);
+  }
 }
 
 TEST_CASE("one of two writers stops, and another cluster is refused", "[backup]") {

@@ -49,6 +49,23 @@ absl::StatusOr<SegmentHeader> SegmentFiles::FirstIntact(uint64_t from, uint64_t 
   }
 }
 
+absl::StatusOr<uint64_t> SegmentFiles::Last() const {
+  uint64_t last = 0;
+  bool has_passed_end = false;
+  for (uint64_t step = 1; step > 0;) {
+    uint64_t found = 0;
+    const Listing later{.folder = kChangesFolder, .after = NameOf(last + step - 1)};
+    RETURN_IF_ERROR(store_.List(later, [&](const ObjectInfo& object) {
+      found = NumberOfSegment(object.name);
+      return found == 0;
+    }));
+    last = std::max(last, found);
+    has_passed_end |= found == 0;
+    step = has_passed_end ? step / 2 : step * 2;
+  }
+  return last;
+}
+
 absl::StatusOr<SegmentIndex> SegmentFiles::Index() const {
   SegmentIndex index;
   std::vector<Chain> runs;  // Consecutive numbers, which may belong to several chains.

@@ -41,6 +41,9 @@ class SegmentFiles {
   // DataLoss names a missing or damaged file.
   absl::StatusOr<Segment> Read(uint64_t number) const;
 
+  // Returns the highest number, or 0. Needs a few dozen requests, however many segments there are.
+  absl::StatusOr<uint64_t> Last() const;
+
   // Lists all names, but reads only the ends of each chain.
   absl::StatusOr<SegmentIndex> Index() const;
 

@@ -8,22 +8,25 @@ namespace nokv::backup {
 
 absl::Status SegmentWriter::Open(uint64_t cluster_id) {
   const SegmentFiles files(store_);
-  ASSIGN_OR_RETURN(const SegmentIndex index, files.Index());
-  if (!index.chains.empty() && index.chains.back().cluster_id != cluster_id) {
-    return FailedPreconditionError(
-        "{}: has the changes of cluster {:016x}, but this is cluster {:016x}\n"
-        "give each cluster its own directory or prefix, also one that was restored from here",
-        store_.PathOf(""), index.chains.back().cluster_id, cluster_id);
-  }
+  ASSIGN_OR_RETURN(const uint64_t number, files.Last());
   next_.cluster_id = cluster_id;
-  BeginChain(index.last + 1);
-  if (index.last == 0) return absl::OkStatus();
-  const absl::StatusOr<Segment> last = files.Read(index.last);
-  if (last.ok()) Continue(*last);
-  if (!absl::IsDataLoss(last.status())) return last.status();
-  progress_.Say(fmt::format("WARNING: {}; beginning again with a full backup",
-                            StdView(last.status().message())));
-  return absl::OkStatus();
+  BeginChain(number + 1);
+  if (number == 0) return absl::OkStatus();
+  const absl::StatusOr<Segment> last = files.Read(number);
+  if (absl::IsDataLoss(last.status())) {
+    progress_.Say(fmt::format("WARNING: {}; beginning again with a full backup",
+                              StdView(last.status().message())));
+    ASSIGN_OR_RETURN(const SegmentIndex index, files.Index());
+    if (!index.chains.empty()) next_.cluster_id = index.chains.back().cluster_id;
+  } else {
+    RETURN_IF_ERROR(last.status());
+    Continue(*last);
+  }
+  if (next_.cluster_id == cluster_id) return absl::OkStatus();
+  return FailedPreconditionError(
+      "{}: has the changes of cluster {:016x}, but this is cluster {:016x}\n"
+      "give each cluster its own directory or prefix, also one that was restored from here",
+      store_.PathOf(""), next_.cluster_id, cluster_id);
 }
 
 void SegmentWriter::BeginChain(uint64_t number) {

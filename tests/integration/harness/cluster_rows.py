@@ -23,18 +23,18 @@ def is_of_gateways(key):
 
 
 class Reader:
-    """For a cluster with one PD."""
+    """For a cluster with one PD. It reads a secured one as its administrator."""
 
     def __init__(self, cluster):
         self.channels = {}
+        self.connect = cluster.admin.channel if hasattr(cluster, "admin") else grpc.insecure_channel
         self.pd = pd_service.PdStub(self.channel(cluster.pd_address))
         self.cluster_id = 0
         self.cluster_id = self.ask_pd("GetRegionByKey", pd.GetRegionByKeyRequest).cluster_id
 
     def channel(self, address):
         if address not in self.channels:
-            self.channels[address] = grpc.insecure_channel(
-                address, [("grpc.max_receive_message_length", -1)])
+            self.channels[address] = self.connect(address, [("grpc.max_receive_message_length", -1)])
         return self.channels[address]
 
     def close(self):
