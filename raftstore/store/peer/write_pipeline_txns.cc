@@ -69,7 +69,10 @@ void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
     if (shared_.cluster_version >= kWatchVersion &&
         !Injected(mvcc::WatchFault::kCommitBelowFloor)) {
       if (!has_own_timestamp_) return AwaitTimestamp(id, write);
-      floor = mvcc::Timestamp(shared_.last_timestamp + 1);
+      // A later start is a floor in itself.
+      if (command.prewrite().start_ts() <= shared_.last_timestamp) {
+        floor = mvcc::Timestamp(shared_.last_timestamp + 1);
+      }
     }
   }
   const MemoryReads memory(SourcesFor(write));
