@@ -68,6 +68,7 @@ test_packages=(
   golang-google-grpc-dev
   golang-google-protobuf-dev
   iproute2
+  jq
   libclang-rt-dev
   libcpp-httplib-dev
   libfaketime

@@ -83,13 +83,14 @@ absl::Status ChangedRows::Scan(const KeyRange& range, RowVisitor visit) {
     return changes->status();
   };
   RETURN_IF_ERROR(changes->status());
-  RETURN_IF_ERROR(base_.Scan(range, [&](const Row& row) -> absl::StatusOr<bool> {
+  const auto merge = [&](const Row& row) -> absl::StatusOr<bool> {
     while (goes_on && changes->Valid() && changes->key() < row.key) RETURN_IF_ERROR(pass_change());
     const bool is_replaced = (changes->Valid() && changes->key() == row.key) ||
                              (replaces_users_ && row.key.starts_with(users::kRowsStart));
     if (goes_on && !is_replaced) RETURN_IF_ERROR(pass(row));
     return goes_on;
-  }));
+  };
+  RETURN_IF_ERROR(base_.Scan(range, merge));
   while (goes_on && changes->Valid()) RETURN_IF_ERROR(pass_change());
   return absl::OkStatus();
 }

@@ -80,7 +80,7 @@ absl::Status SegmentWriter::Step() {
 }
 
 absl::Status SegmentWriter::Flush() {
-  if (changes_.empty() && next_.complete_ts == stored_ts_) return absl::OkStatus();
+  if (changes_.empty() && next_.complete_ts == stored_ts_) return AdvanceHold();
   if (!file_) {
     ASSIGN_OR_RETURN(file_, EncodeSegment(next_, changes_));
   }

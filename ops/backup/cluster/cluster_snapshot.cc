@@ -136,8 +136,10 @@ absl::StatusOr<std::unique_ptr<ClusterSnapshot>> ClusterSnapshot::Take(const Clu
   if (at_ts != 0) {
     // A time inside a restore has a part of its data, and a recovery changes what earlier times
     // had.
-    ASSIGN_OR_RETURN(const pd::v1::TsoResponse now,
-                     calls.Call(&pd::PdClient::Tso, pd::v1::TsoRequest()));
+    pd::v1::TsoRequest request;
+    request.set_cluster_id(cluster_id);
+    request.set_count(1);
+    ASSIGN_OR_RETURN(const pd::v1::TsoResponse now, calls.Call(&pd::PdClient::Tso, request));
     if (at_ts < now.history_ts()) {
       return UnreadableTimeError(at_ts, "a restore, an import or a recovery changed the cluster at",
                                  now.history_ts());

@@ -59,6 +59,8 @@ TEST_CASE("a snapshot of a past time needs the versions of that time", "[backup]
   };
   CHECK(RowsOf(*take(past_ts).value()).value() == rows);
   CHECK(Says(take(2 * past_ts).status(), "choose an earlier time"));
+  cluster.world.history_ts = past_ts + 1;
+  CHECK(Says(take(past_ts).status(), "a restore"));
   cluster.pd.gc_limit_ts = past_ts + 1;
   CHECK(Says(take(past_ts).status(), "--gc-lag"));
 }

@@ -125,11 +125,12 @@ class LoadTest(Case):
         with contextlib.suppress(OSError, EOFError), contextlib.closing(self.cluster.admin.redis(port)) as client:
             while not self.stopping.wait(0.02):
                 job = rng.randrange(1000)
-                client.ask(*rng.choice([
+                reply = client.ask(*rng.choice([
                     ("RPUSH", "jobs", *[rng.randbytes(100)] * 3), ("BLMOVE", "jobs", "active", "LEFT", "RIGHT", 0.1),
                     ("LPOP", "active"), ("ZADD", "delayed", rng.random(), job), ("HSET", f"job:{job}", "try", job),
                     ("DEL", f"job:{job}"), ("XADD", "events", "MAXLEN", 300, "*", "job", job),
                     ("SET", f"lease:{job % 20}", job, "PX", rng.choice([100, 3_600_000]))]))
+                self.assertFalse(reply.startswith(b"-ERR"), reply)
 
     def snapshot(self):
         """The test's hold is brief, so that only the follower's own protects its history."""
@@ -183,7 +184,7 @@ class LoadTest(Case):
         time.sleep(rng.random())
 
         self.assertFalse([client.result() for client in clients if client.done()])
-        reported = self.stored()
+        reported, lost = self.stored(), self.reader.now()
         cluster.kill()
         self.stopping.set()
         concurrent.futures.wait(clients)
@@ -196,7 +197,8 @@ class LoadTest(Case):
         chosen = rng.sample(snapshots, min(len(snapshots), 10 if SECONDS >= 60 else 3))
         list(threads.map(lambda snapshot: self.check_restore(*snapshot), chosen))
         print(f"{len(chosen)} times with up to {max(len(rows) for _, rows in chosen)} rows are equal")
-        self.check_latest(reported, added, removed)
+        at = self.check_latest(reported, added, removed)
+        print(f"{len(self.commits)} transfers; the last {(lost - at) / MS / 1000:.1f} s are lost")
 
     def check_latest(self, reported, added, removed):
         target = self.empty_cluster(SecuredCluster)
@@ -207,12 +209,13 @@ class LoadTest(Case):
         self.assertGreaterEqual(at, reported)
         rows = reader.rows(reader.now())
         self.assertEqual(sum(int(row.value) for key, row in rows.items() if key.startswith(b"account")), 0)
+        self.assertTrue(any(key < ACCOUNTS[50].encode() for key in rows), "no transfer has spanned regions")
         for start_ts, commit_ts in self.commits.items():
             self.assertEqual(b"receipt%d" % start_ts in rows, commit_ts <= at)
         for user, is_admitted in ((added, True), (removed, False), (target.anonymous, False)):
             result = target.run(user.but(ca=target.node.ca), "txn", stdin=f"get {ACCOUNTS[0]}\n")
             self.assertEqual(result.returncode == 0, is_admitted, result.stderr)
-        print(f"{len(self.commits)} transfers; the last {(max(self.commits.values()) - at) / MS / 1000:.1f} s are lost")
+        return at
 
 
 class CommandTest(Case):
@@ -238,9 +241,10 @@ class CommandTest(Case):
         self.catch_up()
         orders = {b"orders/%d \0" % n: os.urandom(n * 10) for n in range(150)}
         self.put({**orders, b"other": b"1"})
-        ask("ZADD", "board", *(word for n in range(3000) for word in (n, f"player:{n}")))
-        ask("RENAME", "board", "cart:large")
-        ask("SET", "cart:small", 1, "PXAT", 4_000_000_000_000)
+        members = [word for n in range(3000) for word in (n, f"player:{n}")]
+        self.assertEqual(ask("ZADD", "board", *members), b":3000\r\n")
+        self.assertEqual(ask("RENAME", "board", "cart:large"), b"+OK\r\n")
+        self.assertEqual(ask("SET", "cart:small", 1, "PXAT", 4_000_000_000_000), b"+OK\r\n")
         at = self.catch_up()
         ask("FLUSHALL")
         self.put(dict.fromkeys(orders, b"wrong"))
@@ -251,7 +255,7 @@ class CommandTest(Case):
         self.run_recipe("--prefix cart:", {"10m": date.isoformat()})
         rescued = redis_server.Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), "rescued")
         self.addCleanup(rescued.kill)
-        self.assertEqual(processes.ask(rescued.port, "DBSIZE"), b":2\r\n")
+        self.assertCountEqual(processes.ask(rescued.port, "KEYS", "*").split()[2::2], [b"cart:large", b"cart:small"])
         self.run_recipe("import redis", {":6390": f":{rescued.port}"})
         self.assertEqual(ask("ZRANK", "cart:large", "player:2999"), b":2999\r\n")
         self.assertEqual(ask("PEXPIRETIME", "cart:small"), b":4000000000000\r\n")
