@@ -37,7 +37,7 @@ class SecuredReshaper(cluster_reshaper.Reshaper):
         self.cluster = cluster
 
     def nokv(self, *words):
-        done = self.cluster.nokv(*words, "--timeout", "1s")
+        done = self.cluster.manage(*words, "--timeout", "1s")
         return done.stdout if done.returncode == 0 else None
 
 

@@ -39,7 +39,7 @@ class Mistakes(watches.WatchCase):
         self.fails(self.watch(after_ts=old), "SNAPSHOT_TOO_OLD", "scan|snapshot")
         self.fails(self.watch(after_ts=old, hold="late"), "SNAPSHOT_TOO_OLD", "scan|snapshot")
         self.fails(self.watch(after_ts=time.time_ns() // 10**6), "SNAPSHOT_TOO_OLD", "scan|snapshot")
-        self.fails(self.watch(after_ts=time.time_ns()), "FROM_FUTURE", "resolved")
+        self.fails(self.watch(after_ts=time.time_ns()), "FROM_FUTURE", "use the timestamp")
         for prefix in ("other/", "app", ""):
             self.fails(self.watch(prefix), "NOT_PERMITTED", "grant")
 
@@ -60,7 +60,7 @@ class Mistakes(watches.WatchCase):
         lost.kill()
 
         cluster = self.start(("readwrite", "app/"), stores=1)
-        cluster.ask("DEL", *cluster.keys)
+        self.assertEqual(cluster.ask("FLUSHALL"), b"+OK\r\n")
         output_of(cluster.manage("backup", "restore", *backups, backup))
         for history_id in (position.history_id, ""):
             self.fails(self.watch(after_ts=position.resolved_ts, history_id=history_id),

@@ -83,6 +83,8 @@ class Sizes(watches.WatchCase):
     def check_many_watches(self, prefixes):
         self.start(("readwrite", ""), borders=("w/3", "w/6"))
         connections = [self.connect(1 + i % 3) for i in range(MANY // WATCHES_PER_CONNECTION)]
+        for connection in connections:
+            connection.begin()  # Only 128 calls may wait for the check of a password.
         with self.phase(f"{MANY} watches of {len(set(prefixes))} prefixes begin"):
             streams = [connections[i % len(connections)].stub.Watch(request_for(prefix), timeout=self.patience_seconds)
                        for i, prefix in enumerate(prefixes)]
@@ -107,7 +109,7 @@ class Sizes(watches.WatchCase):
     def split(self, keys):
         messages, service = grpc_client.modules("proto.pd_pb2", "proto.pd_pb2_grpc")
         cluster_id = self.cluster.cluster_id()
-        with self.cluster.node.channel(self.cluster.pd_address) as channel:
+        with self.cluster.admin.channel(self.cluster.pd_address) as channel:
             set_border = service.PdStub(channel).SetBorder
             for key in keys:
                 request = messages.SetBorderRequest(cluster_id=cluster_id, key=key.encode())

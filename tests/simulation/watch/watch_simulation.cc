@@ -57,7 +57,7 @@ WatchSimulationResult SimulateWatches(const TransactionSimulationOptions& option
   auto [cluster, harm] = DrawSetting(options);
   Random random(options.seed * 11 + 5);
   WatchWorkload workload{.keys = cluster.registers,
-                         .think_max = absl::Milliseconds(100 << random.Uniform(4))};
+                         .think_max = absl::Milliseconds(50 << random.Uniform(4))};
   cluster.workload.workers = kWatchUsersPerClient;
   cluster.new_user = [&workload](const UserContext& user) { return NewWatchUser(user, workload); };
   // With a short lag, a watch that is stuck would soon be replaced, and GC would settle its locks.

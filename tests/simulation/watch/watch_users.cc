@@ -197,8 +197,8 @@ class WatchingUser final : public WorkloadUser {
     world_.queue.Trace(batch.resolved.bits());
     workload_.progress[number_] = batch.resolved;
     stream_->batches.push_back(std::move(batch));
-    if (stream_->is_complete() || (!rests_ && random().OneIn(100))) return Start();
-    if (rests_ || !random().OneIn(300)) return Read();
+    if (stream_->is_complete() || (!rests_ && random().OneIn(30))) return Start();
+    if (rests_ || !random().OneIn(150)) return Read();
     world_.queue.After(host_, world_.ThinkTime(absl::Seconds(6)), [this] { Read(); });
   }
 
