@@ -4,6 +4,7 @@
 #include "lib/net/grpc/checked_message.h"
 #include "pd/gc/gc_state.h"
 #include "percolator/client/cause.h"
+#include "percolator/client/routing/timer.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/request_shape.h"
 #include "percolator/service/requests.h"
@@ -196,6 +197,7 @@ void WatchCalls::Start() {
     hubs_.emplace_back(WatchHub::Dependencies{
         .open = std::bind_front(&client::Client::Watch, &core_->ClientOf(*loop)),
         .post = std::bind_front(&net::CompletionLoop::Post, loop),
+        .after = std::bind_front(&client::Timer::After, &core_->ClientOf(*loop).timer()),
         .clock = core_->dependencies.clock,
         .memory = memory_});
   }

@@ -17,6 +17,11 @@ constexpr uint64_t kJoinBytesMax = 256 << 10;  // Sent pages stay, so that other
 constexpr uint64_t kJoinAheadMs = 2'000;       // The progress of an idle feed can be this old.
 constexpr size_t kFeedsSearchedMax = 16;
 constexpr size_t kConsumersPerTurn = 16;  // The loop's thread also serves writers.
+// A small response costs about 20 us for each consumer. So a crowded feed rests after one, and the
+// next changes share a response. Otherwise the thread would do little else.
+constexpr size_t kCrowdedFeedConsumers = 32;
+constexpr absl::Duration kRestPerConsumer = absl::Microseconds(80);
+constexpr absl::Duration kFeedRestMax = absl::Milliseconds(500);
 constexpr uint64_t kStalledNanos = 5'000'000'000;
 constexpr uint64_t kStalledIfScarceNanos = 2'000'000'000;
 
@@ -67,6 +72,7 @@ struct WatchHub::Feed {
   uint64_t batch_nanos = 0;
   uint64_t advanced_nanos = 0;
   bool is_pulling = false;
+  bool has_changes = false;  // These two describe the newest page.
   bool has_large_pages = false;
   absl::Status failure = {};
 
@@ -154,12 +160,7 @@ void WatchHub::Advance(Consumer& consumer) {
     ChooseFeed(consumer);
     Feed& feed = *consumer.feed;
     if (consumer.next_page < feed.end_page()) return SendPages(consumer);
-    if (feed.failure.ok()) {
-      if (std::exchange(feed.is_pulling, true)) return;
-      feed.DropPages(dependencies_.memory.is_scarce());
-      const bool must_wait = feed.has_large_pages && dependencies_.memory.is_full();
-      return must_wait ? paused_.push_back(consumer.feed) : Pull(consumer.feed);
-    }
+    if (feed.failure.ok()) return PullWhenDue(consumer.feed);
     consumer.end = feed.failure;
   }
   consumer.sink.End(*consumer.end);
@@ -248,6 +249,19 @@ void WatchHub::LeaveFeed(Consumer& consumer) {
   if (feed->siblings.empty()) feeds_.erase(consumer.hash);
 }
 
+void WatchHub::PullWhenDue(const std::shared_ptr<Feed>& feed) {
+  if (std::exchange(feed->is_pulling, true)) return;
+  feed->DropPages(dependencies_.memory.is_scarce());
+  if (feed->has_large_pages) {
+    return dependencies_.memory.is_full() ? paused_.push_back(feed) : Pull(feed);
+  }
+  if (!feed->has_changes || feed->consumers.size() < kCrowdedFeedConsumers) return Pull(feed);
+  dependencies_.after(std::min(kRestPerConsumer * feed->consumers.size(), kFeedRestMax),
+                      std::bind_front(dependencies_.post, [this, weak = std::weak_ptr(feed)] {
+                        if (const std::shared_ptr<Feed> rested = weak.lock()) Pull(rested);
+                      }));
+}
+
 void WatchHub::Pull(const std::shared_ptr<Feed>& feed) {
   feed->stream->Next([this, post = dependencies_.post,
                       weak = std::weak_ptr(feed)](absl::StatusOr<client::WatchBatch> batch) {
@@ -265,6 +279,7 @@ void WatchHub::TakeBatch(Feed& feed, absl::StatusOr<client::WatchBatch> batch) {
   if (!batch.ok()) return;
   feed.history_id = batch->history_id;
   feed.obstacle = batch->obstacle;
+  feed.has_changes = !batch->transactions.empty();
   const WatchPage& page = *feed.pages.emplace_back(
       SharePage(EncodePage(*std::move(batch), feed.through), dependencies_.memory.bytes));
   // A large value reaches all feeds of its key at once, before they can pause.

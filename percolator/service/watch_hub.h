@@ -54,6 +54,7 @@ class WatchHub {
     std::function<std::unique_ptr<client::WatchStream>(client::WatchRequest)> open;
     // Runs a task later. Any thread may call it. It must drop tasks once the hub is gone.
     std::function<void(std::function<void()>)> post;
+    std::function<void(absl::Duration, std::function<void()>)> after;  // May use any thread.
     Clock& clock;
     WatchMemory& memory;
   };
@@ -87,6 +88,7 @@ class WatchHub {
   void ChooseFeed(Consumer& consumer);
   void OpenFeed(Consumer& consumer);
   void LeaveFeed(Consumer& consumer);
+  void PullWhenDue(const std::shared_ptr<Feed>& feed);
   void Pull(const std::shared_ptr<Feed>& feed);
   void TakeBatch(Feed& feed, absl::StatusOr<client::WatchBatch> batch);
 

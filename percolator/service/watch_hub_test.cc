@@ -138,6 +138,8 @@ struct HubWorld final : Clock {
                       return std::make_unique<Stream>(*this, request);
                     },
                 .post = [this](std::function<void()> task) { tasks.push_back(std::move(task)); },
+                .after = [this](absl::Duration,
+                                std::function<void()> task) { tasks.push_back(std::move(task)); },
                 .clock = *this,
                 .memory = memory}};
 };
