@@ -65,7 +65,7 @@ class Protos:
             elif field.name == "turn" and field.full_name.startswith("nokv.txn."):
                 message.turn.read_keys.append(VALUES["key"])
                 message.turn.owner = 1
-            elif field.full_name == "nokv.txn.v1.WatchRequest.ranges":
+            elif field.full_name in ("nokv.txn.v1.WatchRequest.ranges", "nokv.kv.v1.ChangesRequest.ranges"):
                 self.fill(message.ranges.add(), timestamp)
             elif field.name == "context":
                 self.fill(message.context, timestamp)
