@@ -10,7 +10,7 @@ import threading
 import time
 import weakref
 
-from . import txn_pb2 as pb
+from . import _fork, txn_pb2 as pb
 from ._errors import Closed, InvalidArgument, Unavailable, Unsupported
 from ._link import Credentials, Link
 from ._values import END
@@ -25,6 +25,8 @@ RANDOM = random.SystemRandom()  # Independent of the program's seed, and of a fo
 class Cluster:
     """Never waits for the network. Threads may share it."""
 
+    has_dialed = False  # Since the last fork.
+
     def __init__(self, addresses: str, credentials: Credentials, discover: bool) -> None:
         self._seeds = [address.strip() for address in addresses.split(",")]
         if not all(re.fullmatch(r"[^/\s]+:\d+", address) for address in self._seeds):
@@ -38,12 +40,13 @@ class Cluster:
         self.write_ids: collections.deque[tuple[int, float]] = collections.deque(maxlen=1024)
         self.is_fetching_ids = False
         with _lock:
+            _fork.choose_poller()
             _clusters.add(self)
 
     def close(self) -> None:
         with _lock:
             self._is_closed = True
-        self.disconnect()
+            self.disconnect()
 
     def disconnect(self) -> None:
         links, self._links = self._links, {}
@@ -88,6 +91,7 @@ class Cluster:
             if not self._is_closed and (not old or time.monotonic() > old.ended_at + pause):
                 kept = {at: link for at, link in self._links.items() if at != address
                         and time.monotonic() < link.ended_at + 60}
+                Cluster.has_dialed = True
                 link = Link(address, self._credentials, self._admit, self._learn)
                 self._links = {**kept, address: link}
 
@@ -124,6 +128,9 @@ def _before_fork() -> None:
     _lock.acquire()
     for cluster in _clusters:
         cluster.disconnect()
+    if Cluster.has_dialed:
+        Cluster.has_dialed = False
+        _fork.await_shutdown()
 
 
 def _in_child() -> None:

@@ -95,7 +95,6 @@ class Link:
                  admit: Callable[[pb.GetClusterResponse], None],
                  learn: Callable[[pb.Leader], None]) -> None:
         self.address = address
-        self.is_ready = False
         self.has_stream = True
         self.failure: Error | None = None
         self.ended_at = math.inf
@@ -106,14 +105,21 @@ class Link:
         self._unsent: queue.SimpleQueue[bytes] = queue.SimpleQueue()
         self._served_at = 0.0
         self._silent_since = math.inf
-        self.thread = threading.Thread(target=self._run, args=(admit, learn), daemon=True)
-        self.thread.start()
+        self._is_admitted = False
+        self._ending = threading.RLock()
+        threading.Thread(target=self._run, args=(admit, learn), daemon=True).start()
+
+    @property
+    def is_ready(self) -> bool:
+        return self._is_admitted and not self.failure
 
     def end(self, failure: Error) -> None:
         """Fails all calls, so that their callers repeat them elsewhere."""
-        if not self.failure:
-            self.is_ready, self.failure, self.ended_at = False, failure, time.monotonic()
-            self._channel.close()
+        with self._ending:
+            if not self.failure:
+                self.failure = failure
+                self._channel.close()
+                self.ended_at = time.monotonic()
 
     def served(self) -> None:
         self._served_at, self._silent_since = time.monotonic(), math.inf
@@ -142,7 +148,7 @@ class Link:
             admit(next(self.open("GetCluster", pb.GetClusterRequest(), ATTEMPT_SECONDS)))
             stream = self._channel.stream_stream(
                 SERVICE + "Multiplex", response_deserializer=pb.MultiplexResponse.FromString)
-            self.is_ready = True
+            self._is_admitted = True
             for response in stream(self._batches(), metadata=self._headers):
                 for leader in response.leaders:
                     learn(leader)
@@ -154,8 +160,7 @@ class Link:
         self.has_stream = False
         self._unsent.put(b"")
         # A store that refuses only the stream still serves unary calls.
-        self.is_ready &= isinstance(failure, Unsupported) or failure.reason == "BUSY"
-        if not self.is_ready:
+        if not (self.is_ready and (isinstance(failure, Unsupported) or failure.reason == "BUSY")):
             self.end(failure)
         self._fail_waiting()
 

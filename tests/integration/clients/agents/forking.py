@@ -35,5 +35,5 @@ if __name__ == "__main__":
         count(1)
     for worker in workers:
         worker.join(60)
-        assert getattr(worker, "exitcode", 0) == 0
+        assert getattr(worker, "exitcode", 0) == 0, worker
     assert (len(list(rows)), db.get("count")) == (7, b"212")
