@@ -210,6 +210,9 @@ func (s *stream) next(ctx context.Context, response proto.Message) error {
 			}
 		}
 		sentAt, patience := time.Now(), tries.patience()
+		if s.method == "Scan" { // It is silent while it skips deleted keys.
+			patience = attemptTime + 6*tries.elapsed(2*time.Minute)
+		}
 		if deadline, has := ctx.Deadline(); has && time.Until(deadline) < patience {
 			patience = time.Until(deadline)
 		}

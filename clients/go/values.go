@@ -14,7 +14,7 @@ const (
 // Entry is a key with its value. A transaction's own writes have version 0, and no expiry yet.
 type Entry struct {
 	Key       string
-	Value     []byte // Nil only if the key is absent, or in a Commit that deletes it.
+	Value     []byte // Nil only if the key is absent.
 	Version   uint64
 	ExpiresAt time.Time // Zero for never.
 }

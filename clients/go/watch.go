@@ -15,7 +15,13 @@ const stallsMax = 5 // Responses without progress, one a second, before another 
 // Commit has all watched changes of one version. A watch After this version continues behind them.
 type Commit struct {
 	Version uint64
-	Changes []Entry
+	Changes []Change
+}
+
+// Change is a put, or a delete if Value is nil.
+type Change struct {
+	Entry
+	Previous []byte // The value before, if there was one and the watch has asked for it.
 }
 
 // Watcher iterates over commits. It is for one goroutine; others end it through its context.
@@ -23,6 +29,7 @@ type Watcher struct {
 	iterator[Commit]
 	db                  *DB
 	stream              stream
+	wantsPrevious       bool
 	wantsProgress       bool
 	delivered, resolved uint64
 	historyID           string
@@ -30,13 +37,16 @@ type Watcher struct {
 	stalls, stallsMax   int
 }
 
-// WatchOption is After or Progress.
+// WatchOption is After, Previous or Progress.
 type WatchOption func(*Watcher)
 
 // After starts a watch behind the version of a snapshot or a commit.
 func After(version uint64) WatchOption {
 	return func(w *Watcher) { w.delivered, w.err = version, checkVersion(version) }
 }
+
+// Previous gives each change the value before it.
+func Previous() WatchOption { return func(w *Watcher) { w.wantsPrevious = true } }
 
 // Progress adds commits without changes, which tell about once a second how far the watch is.
 func Progress() WatchOption { return func(w *Watcher) { w.wantsProgress = true } }
@@ -48,8 +58,8 @@ func (db *DB) Watch(ctx context.Context, r Range, options ...WatchOption) *Watch
 	w.stream = stream{ctx: ctx, cluster: db.cluster, method: "Watch", key: r.Start}
 	w.stream.resume = func() proto.Message {
 		w.pending = nil // These changes come again.
-		ranges := []*pb.KeyRange{r.onWire()}
-		return &pb.WatchRequest{Ranges: ranges, AfterTs: w.delivered, HistoryId: w.historyID}
+		return &pb.WatchRequest{Ranges: []*pb.KeyRange{r.onWire()}, AfterTs: w.delivered,
+			HistoryId: w.historyID, WithPrevious: w.wantsPrevious}
 	}
 	w.next, w.close = w.nextCommit, w.stream.close
 	for _, option := range options {
@@ -106,8 +116,11 @@ func (w *Watcher) take(response *pb.WatchResponse) {
 		}
 		last := &w.pending[len(w.pending)-1]
 		for _, change := range part.Changes {
-			entry := w.db.entry(&pb.KeyValue{Key: change.Key, Value: change.Value,
-				CommitTs: part.CommitTs, ExpiryMs: change.ExpiryMs})
+			entry := Change{Entry: w.db.entry(&pb.KeyValue{Key: change.Key, Value: change.Value,
+				CommitTs: part.CommitTs, ExpiryMs: change.ExpiryMs})}
+			if change.Previous != nil {
+				entry.Previous = clone(change.Previous.Value)
+			}
 			if change.IsDelete {
 				entry.Value = nil
 			}

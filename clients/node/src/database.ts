@@ -45,6 +45,8 @@ export interface WatchOptions extends CallOptions {
   after?: bigint;
   /** Commits without changes tell about once a second how far the watch is. */
   progress?: boolean;
+  /** Each change also has the value before it. */
+  previous?: boolean;
 }
 
 /** Connects to one or more stores, "HOST:PORT,...", and finds the others. */
@@ -150,7 +152,7 @@ export class Database extends Reader {
   ): Promise<AsyncGenerator<Commit, void>> {
     const session = this.session.with(options).limited(options.timeoutMs ?? Infinity);
     const span = spanOf(session.prefix, range);
-    return follow(session, span, await this.#version(options.after, options), options.progress);
+    return follow(session, span, await this.#version(options.after, options), options);
   }
 
   /** Waits for a lock, by default forever. Others can take it `ttlMs` after this process stops. */

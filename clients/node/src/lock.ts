@@ -37,12 +37,8 @@ export class Lock {
       if (!lease) return new Lock(session.detached(), version, ttlMs);
       const end = lease.expiresAt ? versionAt(lease.expiresAt) : Infinity;
       try {
-        for await (const commit of follow(
-          waiting,
-          spanOfKey(session.prefix + LEASE),
-          version,
-          true,
-        )) {
+        const span = spanOfKey(session.prefix + LEASE);
+        for await (const commit of follow(waiting, span, version, { progress: true })) {
           if (commit.changes.length || commit.version > end) break;
         }
       } catch (error) {
@@ -55,8 +51,14 @@ export class Lock {
 
   /** Lets `tx` commit only if no other client has taken the lock. Throws LOCK_LOST. */
   async check(tx: Transaction): Promise<void> {
-    if ((await tx.guard(this.session.prefix + TOKEN)) === this.token) return;
-    throw new NokvError("LOCK_LOST", `this client no longer holds the lock ${this.session.prefix}`);
+    tx.openChecks++;
+    if ((await tx.guard(this.session.prefix + TOKEN)) !== this.token) {
+      throw new NokvError(
+        "LOCK_LOST",
+        `this client no longer holds the lock ${this.session.prefix}`,
+      );
+    }
+    tx.openChecks--;
   }
 
   /** Frees the lock, unless it is lost. */

@@ -208,9 +208,9 @@ export class Attempts {
     throw unavailable(`timed out: ${this.#cause}`);
   }
 
-  patience(extraMs = 0): number {
+  patience(extraMs = 0, growth = 0.5): number {
     const now = performance.now();
-    const ms = ATTEMPT_MS + extraMs + Math.min((now - this.#began) / 2, 60_000);
+    const ms = ATTEMPT_MS + extraMs + Math.min(now - this.#began, 120_000) * growth;
     return Math.max(Math.ceil(Math.min(ms, this.#deadline - now)), 1);
   }
 
@@ -257,6 +257,7 @@ export class Stream<N extends "scan" | "watch"> {
   /** Returns the next response, or undefined at the end. */
   async next(): Promise<Response<N> | undefined> {
     const method = METHODS[this.name];
+    const growth = this.name === "scan" ? 6 : 0.5; // It is silent while it skips deleted keys.
     let refusals = 0;
     for (const attempts = new Attempts(this.session, this.#link); ;) {
       if (!this.#call || !this.#link) this.#link = await attempts.pick(this.key);
@@ -267,7 +268,11 @@ export class Stream<N extends "scan" | "watch"> {
           method,
           create<Methods[N]["input"]>(method.input, this.resume()),
         );
-        return (await attempts.wait(this.#link, this.#call, attempts.patience())) as Response<N>;
+        return (await attempts.wait(
+          this.#link,
+          this.#call,
+          attempts.patience(0, growth),
+        )) as Response<N>;
       } catch (error) {
         this.close();
         refusals = reasonOf(error) === "BUSY" ? refusals + 1 : 0;

@@ -23,6 +23,9 @@ export class Transaction extends Reader {
   readonly #scans: { requested: Span; seen: Span }[] = [];
   #isOver = false;
 
+  /** @internal Checks of locks that have not succeeded. */
+  openChecks = 0;
+
   private constructor(session: Session, version: bigint, serializable: boolean) {
     super(session);
     [this.#snapshot, this.#isSerializable] = [new Snapshot(session, version), serializable];
@@ -155,6 +158,8 @@ export class Transaction extends Reader {
       })),
     ];
     if (!mutations.length) return this.#snapshot.version;
+    if (this.openChecks)
+      throw new NokvError("LOCK_LOST", "the check of a lock has failed, or was not awaited");
     const reads = {
       // A written key is checked anyway, except for its expiry. Naming it costs a second phase.
       keys: [...this.#reads]
@@ -211,6 +216,7 @@ class Turn {
       this.#timer = setInterval(() => this.#tell(this.session, "keepAlive"), 1000).unref();
       return startTs;
     } catch (error) {
+      this.close();
       if (!is(error, "PERMISSION_DENIED", "TOO_LARGE")) throw error;
       [this.keys, this.isAllowed] = [undefined, false]; // Its ranges are wider than the used keys.
       return 0n;

@@ -24,6 +24,8 @@ export interface Entry {
 export interface Change {
   key: Buffer;
   value: Buffer | null;
+  /** The value before, if there was one and the watch has asked for it. */
+  previous: Buffer | null;
   expiresAt?: Date;
 }
 

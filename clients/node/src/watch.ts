@@ -8,13 +8,13 @@ export async function* follow(
   session: Session,
   span: Span,
   afterTs: bigint,
-  progress = false,
+  { progress = false, previous: withPrevious = false },
 ): AsyncGenerator<Commit, void> {
   let pending: Commit[] = [];
   let [historyId, stalls, stallsMax] = ["", 0, STALLS_MAX];
   const stream = new Stream(session.but({ timeoutMs: Infinity }), "watch", span.start, () => {
     pending = []; // These changes come again.
-    return { ranges: [wireSpan(span)], afterTs, historyId };
+    return { ranges: [wireSpan(span)], afterTs, historyId, withPrevious };
   });
   try {
     for (;;) {
@@ -34,11 +34,12 @@ export async function* follow(
       }
       for (const { commitTs, changes } of transactions) {
         if (pending.at(-1)?.version !== commitTs) pending.push({ version: commitTs, changes: [] });
-        for (const { key, value, isDelete, expiryMs } of changes) {
+        for (const { key, value, isDelete, expiryMs, previous } of changes) {
           pending.at(-1)!.changes.push({
             key: view(key).subarray(session.prefix.length),
             value: isDelete ? null : view(value),
             expiresAt: expiry(expiryMs),
+            previous: previous ? view(previous.value) : null,
           });
         }
       }

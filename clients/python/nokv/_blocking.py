@@ -180,14 +180,15 @@ class Database(Reader):
         return Snapshot(block(self._inner.snapshot(at)))
 
     def watch(self, prefix: Key = b"", *, start: Key = b"", end: Key = b"",
-              after: int | None = None, progress: bool = False,
+              after: int | None = None, progress: bool = False, previous: bool = False,
               timeout: Duration = math.inf) -> Generator[Commit, None, None]:
         """Iterates over the commits in a range, from now or after a version.
 
         With `progress`, commits without changes tell about once a second how far the watch is.
         """
-        return iterate(block(self._inner.watch(prefix, start=start, end=end, after=after,
-                                               progress=progress, timeout=timeout)))
+        return iterate(block(self._inner.watch(
+            prefix, start=start, end=end, after=after, progress=progress, previous=previous,
+            timeout=timeout)))
 
     def lock(self, name: Key, *, ttl: Duration = 15, timeout: Duration = math.inf) -> Lock:
         """Returns a lock for `with`. Others can take it `ttl` after this process stops."""

@@ -5,6 +5,7 @@ import contextlib
 import math
 import threading
 import time
+from collections.abc import Awaitable
 
 from ._errors import InvalidArgument, LockLost, SnapshotTooOld, Unavailable
 from ._session import Session
@@ -45,10 +46,15 @@ class Lock:
         self.token, self._valid_until = version, time.monotonic() + self._ttl
         self._session.in_background(self._keep)
 
-    async def check(self, tx: Transaction) -> None:
+    def check(self, tx: Transaction) -> Awaitable[None]:
         """Lets `tx` commit only if no other client has taken the lock. Raises LockLost."""
-        if not self.token or await tx._guard(self._session.prefix + self._token_key) != self.token:
-            raise LockLost(f"this client no longer holds the lock {self._name!r}")
+        async def compare() -> None:
+            if not 0 < self.token == await tx._guard(self._session.prefix + self._token_key):
+                raise LockLost(f"this client no longer holds the lock {self._name!r}")
+            tx._open_checks -= 1
+
+        tx._open_checks += 1
+        return compare()
 
     async def release(self) -> None:
         """Frees the lock, unless it is lost."""

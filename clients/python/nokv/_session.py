@@ -145,9 +145,9 @@ class Attempts:
             await self._sleep()
         raise Unavailable(f"timed out: {self._cause or 'no answer'}")
 
-    def patience(self, extra: float = 0) -> float:
+    def patience(self, extra: float = 0, growth: float = 0.5) -> float:
         now = time.monotonic()
-        seconds = ATTEMPT_SECONDS + extra + min((now - self._began) / 2, 60)
+        seconds = ATTEMPT_SECONDS + extra + min(now - self._began, 120) * growth
         return max(min(seconds, self._deadline - now), 0.001)
 
     async def wait(self, link: Link, slot: Slot, seconds: float) -> Any:
@@ -187,6 +187,7 @@ class Stream:
         """Returns the next response, or None at the end."""
         attempts = Attempts(self._session)
         attempts.avoid, refusals = self._link, 0
+        growth = 6 if self._method == "Scan" else 0.5  # It is silent while it skips deleted keys.
         while True:
             if not self._call or not self._link:
                 self._link = await attempts.pick(self._key)
@@ -195,7 +196,7 @@ class Stream:
                     raise Unavailable("the stream is not complete")
                 self._call = self._call or OwnCall(self._link, self._method, self._resume())
                 self._call.ask(slot := self._session.slot())
-                response = await attempts.wait(self._link, slot, attempts.patience())
+                response = await attempts.wait(self._link, slot, attempts.patience(growth=growth))
                 return None if response is END_OF_STREAM else response
             except Unavailable as error:
                 self.close()

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from . import txn_pb2 as pb
 from ._cluster import RANDOM
-from ._errors import Closed, Conflict, Error, PermissionDenied, TooLarge
+from ._errors import Closed, Conflict, Error, LockLost, PermissionDenied, TooLarge
 from ._reads import ALL, Reader, Rows, Snapshot
 from ._session import Attempts, Session
 from ._values import Duration, Entry, Key, Range, Value, range_to_delete, ttl_ms, value_bytes
@@ -30,6 +30,7 @@ class Transaction(Reader):
         self._cleared: list[Range] = []  # The writes apply after these.
         self._reads: dict[bytes, bool] = {}  # True if the value expires.
         self._scans: list[tuple[Range, Range]] = []  # The requested range, and the part seen.
+        self._open_checks = 0  # Checks of locks that have not succeeded.
 
     def put(self, key: Key, value: Value, *, ttl: Duration | None = None) -> None:
         """Sets a key. It expires `ttl` after the commit."""
@@ -120,6 +121,8 @@ class Transaction(Reader):
             for span in self._cleared)]
         if not mutations:
             return self._snapshot.version
+        if self._open_checks:
+            raise LockLost("the check of a lock has failed, or was not awaited")
         # A written key is checked anyway, except for its expiry. Naming it costs a second phase.
         reads = pb.Reads(
             keys=[key for key, expires in self._reads.items()
@@ -171,22 +174,24 @@ class Turn:
         """Returns the version at which the turn began, or 0 without a turn."""
         if self.keys is None:
             return 0
-        try:
-            begun = await session.call("begin_and_get", pb.BeginAndGetRequest(turn=self.keys))
-        except (PermissionDenied, TooLarge):  # Its ranges are wider than the transaction's keys.
-            self.keys, self.is_allowed = None, False
-            return 0
         over = self._over = threading.Event()
+        begun = None
 
         async def keep(background: Session) -> None:
             request = pb.KeepAliveRequest(turn=self.keys)
             while not over.wait(1) and time.monotonic() < session.deadline:
                 with contextlib.suppress(Error):
-                    await background.limited(1).call("keep_alive", request)
+                    if begun:
+                        await background.limited(1).call("keep_alive", request)
             if self.keys is not None:
                 await background.limited(1).call("abandon", pb.AbandonRequest(turn=self.keys))
 
         session.in_background(keep)
+        try:
+            begun = await session.call("begin_and_get", pb.BeginAndGetRequest(turn=self.keys))
+        except (PermissionDenied, TooLarge):  # Its ranges are wider than the transaction's keys.
+            self.keys, self.is_allowed = None, False
+            return 0
         return int(begun.start_ts)
 
     def close(self) -> None:

@@ -33,6 +33,7 @@ class Change:
     key: bytes
     value: bytes | None
     expires_at: datetime | None
+    previous: bytes | None  # The value before, if there was one and the watch has asked for it.
 
 
 @dataclass(slots=True)

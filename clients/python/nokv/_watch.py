@@ -15,9 +15,10 @@ STALLS_MAX = 5  # Responses without progress, one a second, before another store
 Commits = AsyncGenerator[Commit, None]
 
 
-async def follow(session: Session, span: Range, after: int, progress: bool) -> Commits:
+async def follow(session: Session, span: Range, after: int, *, progress: bool,
+                 previous: bool = False) -> Commits:
     rest = pb.WatchRequest(ranges=[pb.KeyRange(start_key=span.start, end_key=span.end)],
-                           after_ts=after)
+                           after_ts=after, with_previous=previous)
     pending: collections.deque[Commit] = collections.deque()
     stalls, stalls_max = 0, STALLS_MAX
 
@@ -43,7 +44,8 @@ async def follow(session: Session, span: Range, after: int, progress: bool) -> C
                     pending.append(Commit(part.commit_ts, []))
                 pending[-1].changes.extend(
                     Change(change.key[len(session.prefix):],
-                           None if change.is_delete else change.value, expiry(change.expiry_ms))
+                           None if change.is_delete else change.value, expiry(change.expiry_ms),
+                           change.previous.value if change.HasField("previous") else None)
                     for change in part.changes)
             while len(pending) > 1 or pending and pending[0].version <= response.resolved_ts:
                 rest.after_ts = pending[0].version

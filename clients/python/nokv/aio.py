@@ -110,7 +110,7 @@ class Database(Reader):
                         await self._version(version_at(at) if isinstance(at, datetime) else at))
 
     async def watch(self, prefix: Key = b"", *, start: Key = b"", end: Key = b"",
-                    after: int | None = None, progress: bool = False,
+                    after: int | None = None, progress: bool = False, previous: bool = False,
                     timeout: Duration = math.inf) -> Commits:
         """Iterates over the commits in a range, from now or after a version.
 
@@ -118,7 +118,7 @@ class Database(Reader):
         """
         span = range_of(self._session.prefix, prefix, start, end)
         return follow(self._session.limited(seconds(timeout)), span, await self._version(after),
-                      progress)
+                      progress=progress, previous=previous)
 
     def lock(self, name: Key, *, ttl: Duration = 15, timeout: Duration = math.inf) -> Lock:
         """Returns a lock for `async with`. Others can take it `ttl` after this process stops."""

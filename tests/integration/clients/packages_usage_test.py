@@ -78,6 +78,11 @@ class Plain(packages.Case):
             agent.connect(self.store, prefix="rows/").expect(str(ROWS), "count")
             print(f"{agent.language}: {ROWS} rows in {time.monotonic() - began:.0f} s, {peak_mib(agent)} MiB")
             self.assertLess(peak_mib(agent), 200)
+        writer.expect("ok", "clear", end=f"{part:04}")
+        for agent in self.agents():  # No row comes for a long time.
+            began = time.monotonic()
+            agent.connect(self.store, prefix="rows/").expect("10000", "count")
+            print(f"{agent.language}: behind the deleted rows after {time.monotonic() - began:.1f} s")
 
     def test_python_forks_while_it_makes_calls(self):
         packages.run(packages.PYTHON, packages.HERE / "agents/forking.py", STORE=self.store)

@@ -25,7 +25,7 @@ type command struct {
 	Timeout, Cancel                                                   time.Duration
 	Time                                                              int64
 	At, Version                                                       uint64 `json:",string"`
-	Reverse, Unchecked, Alone                                         bool
+	Reverse, Previous, Unchecked, Alone                               bool
 	Parts                                                             []any
 }
 
@@ -92,7 +92,7 @@ func (c command) inTransaction(tx *nokv.Tx) any {
 	switch c.Op {
 	case "get":
 		return show(must(tx.Get(c.Key)))
-	case "many":
+	case "many", "apart":
 		return show(must(tx.GetMany(c.keys()...))...)
 	case "scan", "count":
 		return c.rows(tx.Scan(c.span(), c.scanOptions()...))
@@ -146,12 +146,16 @@ func (c command) read(ctx context.Context) any {
 	case "keep":
 		return ok(on.(*nokv.Snapshot).Keep(ctx, time.Duration(c.ttl()[0])))
 	case "watch":
-		commits = db.Watch(ctx, c.span(), only(c.Version != 0, nokv.After(c.Version))...)
+		after := only(c.Version != 0, nokv.After(c.Version))
+		commits = db.Watch(ctx, c.span(), append(after, only(c.Previous, nokv.Previous())...)...)
 		return ok(commits.Err())
 	case "next":
 		commits.Next()
 		text := fmt.Sprint(commits.Commit().Version)
 		for _, change := range commits.Commit().Changes {
+			if c.Previous {
+				change.Value = change.Previous
+			}
 			text += " " + change.Key + "=" + show(change.Value)
 		}
 		return must(text, commits.Err())

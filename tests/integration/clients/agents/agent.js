@@ -72,8 +72,14 @@ async function execute(c, tx) {
     case "snapshot": return (await db.snapshot()).version;
     case "keep": return on.keep(c.ttl);
     case "run": return db.run(serve, { ...options, serializable: !c.unchecked });
-    case "watch": return void (commits = await db.watch(range, { ...options, after: c.version && BigInt(c.version) }));
-    case "next": return commits.next().then(({ value }) => [value.version, ...value.changes.map(pair)].join(" "));
+    case "apart": return (await Promise.all(key.split(",").map((each) => on.get(each)))).map(show).join(" ");
+    case "watch":
+      commits = await db.watch(range, { ...options, after: c.version && BigInt(c.version), previous: c.previous });
+      return;
+    case "next": {
+      const { version, changes } = (await commits.next()).value;
+      return [version, ...changes.map((each) => pair(c.previous ? { ...each, value: each.previous } : each))].join(" ");
+    }
     case "lock": return (lock = await db.lock(key, options)).token;
     case "held": return !lock.signal.aborted;
     case "check": return lock.check(tx);

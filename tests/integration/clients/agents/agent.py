@@ -84,6 +84,9 @@ class Agent:
             case "get": return show(await done(on.get(key)))
             case "version": return (await done(on.get_entry(key))).version
             case "expires": return str(bool((await done(on.get_entry(key))).expires_at)).lower()
+            case "apart":  # Concurrent reads, where the package allows them.
+                reads = [on.get(each) for each in key.split(",")]
+                return " ".join(map(show, await asyncio.gather(*reads) if IS_ASYNC else reads))
             case "many": return " ".join(map(show, await done(on.get_many(key.split(",") * c.get("times", 1)))))
             case "scan" | "count":
                 rows, shown, count = on.scan(**span, limit=c.get("limit"), reverse="reverse" in c), [], 0
@@ -106,10 +109,12 @@ class Agent:
                 body = self.serve if IS_ASYNC else lambda tx: finish(self.serve(tx))
                 await done(db.run(body, serializable="unchecked" not in c))
             case "watch":
-                self.commits = await done(db.watch(**span, after=int(c.get("version", 0)) or None, timeout=timeout))
+                self.commits = await done(db.watch(**span, after=int(c.get("version", 0)) or None,
+                                                   previous="previous" in c, timeout=timeout))
             case "next":
                 commit = await following(self.commits)
-                return " ".join([str(commit.version), *(f"{show(x.key)}={show(x.value)}" for x in commit.changes)])
+                return " ".join([str(commit.version), *(
+                    f"{show(x.key)}={show(x.previous if 'previous' in c else x.value)}" for x in commit.changes)])
             case "lock":
                 self.lock = self.db.lock(key, **ttl, timeout=timeout)
                 await done(self.lock.acquire())
