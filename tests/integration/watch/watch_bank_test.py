@@ -86,9 +86,11 @@ class Bank(watches.WatchCase):
     def transfer_until_stopped(self, store):
         count = 0
         while not self.stopping.wait(random.uniform(0, 0.15)):
-            with contextlib.suppress(grpc_client.grpc.RpcError):
+            try:
                 transfer(store)
                 count += 1
+            except grpc_client.grpc.RpcError as error:
+                self.assertIn(error.code().name, ("ABORTED", *watches.PASSING_CODES), error)
         return count
 
     def add_jobs(self):

@@ -187,6 +187,7 @@ void WatchHistory::Commit(client::Client& client, client::CommitRequest request,
   const Timestamp start = request.start;
   Begin(start, request.mutations);
   client.Commit(std::move(request), [this, start, done = std::move(done)](const auto& outcome) {
+    if (absl::IsInvalidArgument(outcome.status())) refusal_.Update(outcome.status());
     if (outcome.ok()) {
       const auto* const committed = std::get_if<client::Committed>(&*outcome);
       End(start, committed != nullptr ? committed->at : Timestamp());
@@ -196,6 +197,7 @@ void WatchHistory::Commit(client::Client& client, client::CommitRequest request,
 }
 
 std::string WatchHistory::FindViolation() const {
+  if (!refusal_.ok()) return "a valid commit is refused: " + refusal_.ToString();
   const CommittedHistory history(attempts_);
   for (const Stream& stream : streams_) {
     if (stream.batches.empty()) continue;

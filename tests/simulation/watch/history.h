@@ -81,6 +81,7 @@ class WatchHistory {
   std::set<mvcc::Timestamp> open_;
   std::deque<Stream> streams_;
   std::vector<SeenRows> seen_;
+  absl::Status refusal_;
 };
 
 }  // namespace nokv::simulation
