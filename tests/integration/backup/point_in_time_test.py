@@ -287,7 +287,7 @@ class CommandTest(Case):
         self.refuses(f"{segment}: is missing", *restore, "latest")
         self.assertFalse(os.path.exists("new") or os.path.exists("nokv-restore-staging"))
         self.assertEqual(int(self.succeeds(*create, at)["timestamp"]), at)
-        self.succeeds(*restore, "latest")
+        self.assertEqual(self.succeeds(*restore, at)["id"], 2)
 
     def test_the_rest_of_a_damaged_backup(self):
         self.start()
