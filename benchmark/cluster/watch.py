@@ -3,7 +3,7 @@
 of many watchers of one prefix, and the cost of one watch for the full write rate.
 
 All clusters run throughout, and take turns in each round. A single watcher calls etcd's leader, or the
-store that leads the first region. Many watchers spread over all members.
+store that leads the last region. Many watchers spread over all members.
 """
 
 from __future__ import annotations
@@ -53,8 +53,10 @@ def start(options: argparse.Namespace, stack: contextlib.ExitStack) -> list[Subj
         for name, programs, cases in builds[:2 if options.before else 1]:
             processes = stack.enter_context(scratch_processes(options.dir))
             cluster = Nokv(programs, processes, record_ranges(regions))
+            leader = cluster.addresses[int(processes.wait_until("a leader", cluster.store_leader).split("-")[1])]
+            members = sorted(cluster.addresses.values(), key=lambda address: address != leader)
             subjects.append(Subject(f"{name}, {regions} region{'s' * (regions > 1)}", processes,
-                                    [*cluster.pd_flags, "--watch-at", ",".join(cluster.addresses.values())], cases))
+                                    [*cluster.pd_flags, "--watch-at", ",".join(members)], cases))
     return subjects
 
 
