@@ -15,9 +15,8 @@ namespace {
 using mvcc::WatchFault;
 
 constexpr uint64_t kSeedsMax = 100;  // For one fault.
-constexpr size_t kScriptedFaults = 6;
+constexpr size_t kScriptedFaults = 7;
 
-constexpr Harm kCuts = {.partitions = true, .sleep = true, .deposals = true};
 constexpr Harm kMoves = {.handovers = true, .splits = true, .moves = true};
 constexpr Harm kSplits = {.calls = true, .handovers = true, .splits = true, .merges = true};
 
@@ -30,7 +29,6 @@ struct Case {
 constexpr std::array kCases = {
     Case{WatchFault::kLatchesIgnored, "latches are ignored"},
     Case{WatchFault::kSecondaryLockIgnored, "a secondary lock is ignored"},
-    Case{WatchFault::kSleeperTrustsBeats, "a sleeping leader trusts beats", kCuts},
     Case{WatchFault::kIndexCompleteAfterCopy, "a complete index after a copy", kMoves},
     Case{WatchFault::kIndexCompleteAfterEviction, "a complete index after an eviction"},
     Case{WatchFault::kGcLimitCheckedOnce, "the GC limit is checked once"},

@@ -58,6 +58,8 @@ WatchSimulationResult SimulateWatches(const TransactionSimulationOptions& option
   Random random(options.seed * 11 + 5);
   WatchWorkload workload{.keys = cluster.registers,
                          .think_max = absl::Milliseconds(50 << random.Uniform(4))};
+  // Some regions then sleep while others are written.
+  if (harm.sleep && random.OneIn(2)) workload.think_max = absl::Seconds(5);
   cluster.workload.workers = kWatchUsersPerClient;
   cluster.new_user = [&workload](const UserContext& user) { return NewWatchUser(user, workload); };
   // With a short lag, a watch that is stuck would soon be replaced, and GC would settle its locks.

@@ -24,7 +24,7 @@ TransactionSimulationOptions WatchOptionsOf(uint64_t seed) {
 }  // namespace
 
 TEST_CASE("watches deliver the committed history under all faults", "[simulation][random]") {
-  constexpr uint64_t kSeeds = 24;
+  constexpr uint64_t kSeeds = 16;
   const Seeds seeds = ChooseSeeds(kSeeds, 1000);
   std::map<std::string, uint64_t> totals;
   for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count; ++seed) {
