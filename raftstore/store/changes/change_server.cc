@@ -23,6 +23,9 @@ constexpr size_t kChangeBatchesMax = 2;  // Leaves reader threads to other reads
 constexpr size_t kChangeBatchReadsMax = 64;
 // The loop searches so many blocks for a hint. Beyond that, reading again is cheaper.
 constexpr size_t kHintBlocksMax = 16;
+// The loop reads a page itself if it is this small.
+constexpr size_t kLoopBlocksMax = 2;
+constexpr size_t kLoopChangesMax = 16;
 
 void RefuseChanges(Pending& pending, RegionError error) {
   pending.Answer(Refuse(pending.command, std::move(error)));
@@ -43,6 +46,17 @@ kv::v1::ChangesDelay DelayOf(const Resolution& resolution) {
   delay.set_lock_key(resolution.lock_key);
   delay.set_lock_start_ts(resolution.lock_start_ts);
   return delay;
+}
+
+bool IsSmallPage(const PagePlan& plan) {
+  if (!plan.backlogs.empty() || plan.recent.size() > kLoopBlocksMax) return false;
+  size_t changes = 0;
+  for (const RecentBlock& block : plan.recent) {
+    ForEachReference(block.references, [&](std::string_view reference) {
+      if (reference > plan.after && plan.rows->Contains(PrefixOf(reference))) ++changes;
+    });
+  }
+  return changes <= kLoopChangesMax;
 }
 
 }  // namespace
@@ -289,8 +303,8 @@ void ChangeServer::AdvancePage(Watcher& watcher, const Covered& covered) {
   if (passed_ts < wanted_ts && passed_ts >= resolution.ts) resolving_.Push(request.watcher_id());
 }
 
-// Moves the cursor to `resolved_ts` if nothing can lie in between. Otherwise starts a read or a
-// scan, or queues for one. Returns false if the call was refused, or must wait for a reader thread.
+// Moves the cursor to `resolved_ts` if nothing lies in between. Otherwise starts a read or a
+// scan, or queues for one. Returns false if the call was answered, or waits for a reader thread.
 bool ChangeServer::MoveCursor(Watcher& watcher, const Covered& covered, uint64_t resolved_ts) {
   ChangesCall& call = *watcher.call;
   const kv::v1::ChangesRequest& request = call.request();
@@ -311,9 +325,18 @@ bool ChangeServer::MoveCursor(Watcher& watcher, const Covered& covered, uint64_t
   if (passed_ts < limits.unindexed_ts && !AddBacklogs(watcher, plan)) return true;
   plan.recent = recent_.Find(std::max(watcher.first_ts, passed_ts + 1),
                              std::min(watcher.last_ts, CommitTsOf(plan.through)));
-  if (plan.recent.empty() && plan.backlogs.empty()) {
-    call.cursor = std::move(plan.through);
-    return true;
+  if (IsSmallPage(plan)) {
+    // Large values lie in the log, so they go to a reader thread like all that may be on the disk.
+    const MemoryReads memory(MemoryReads::Sources::kMemory);
+    kv::v1::ChangesPage page;
+    if (auto through = ReadChanges(
+            shared_.snapshot, plan, [] { return false; }, page);
+        through.ok()) {
+      call.cursor = *std::move(through);
+      if (page.changes().empty()) return true;
+      call.Answer(*covered, std::move(page));
+      return false;
+    }
   }
   if (can_read()) {
     reads_.push_back({.call = std::move(call), .covered = covered, .plan = std::move(plan)});

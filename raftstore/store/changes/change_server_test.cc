@@ -83,7 +83,9 @@ void RestartAll(TestCluster& cluster) {
 
 TEST_CASE("a call waits for a change of its own keys, or for its time", "[store][changes]") {
   TestCluster cluster;
+  RestartAll(cluster);
   Feed feed(cluster, "b", "c");
+  cluster.node(feed.store).holds_reads = true;  // Small pages need no reader thread.
   REQUIRE(feed.Take(feed.Call()).empty());
   REQUIRE(feed.page.covered(0).end_key() == "c");
   ReplyPtr reply = feed.Call();
@@ -223,11 +225,12 @@ TEST_CASE("slow reads for watchers delay no write, and all get their turn", "[st
   feed.request.set_watcher_id(301);
   CHECK(feed.Ask().region_error().has_server_is_busy());
   cluster.node(feed.store).holds_reads = true;
-  cluster.MustPut("k", "1");
+  const std::string large(1000, 'v');
+  cluster.MustPut("k", large);
   REQUIRE_FALSE(replies[0]->is_there());
   cluster.node(feed.store).holds_reads = false;
   cluster.Settle();
-  for (const ReplyPtr& reply : replies) REQUIRE(feed.Take(reply) == "k=1 ");
+  for (const ReplyPtr& reply : replies) REQUIRE(feed.Take(reply) == "k=" + large + " ");
   CHECK(feed.scans() <= 20);
   cluster.Pass(absl::Seconds(4));  // The store forgets these watchers.
   CHECK(feed.ReadToNow().empty());

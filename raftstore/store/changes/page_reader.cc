@@ -85,7 +85,7 @@ absl::StatusOr<std::string> ReadChanges(const mvcc::Snapshot& snapshot, const Pa
     }
     kv::v1::KeyChange& change = *page.add_changes();
     const absl::Status loaded = LoadChange(snapshot, plan, references[i], change);
-    if (!loaded.ok() && Injected(mvcc::WatchFault::kGcLimitCheckedOnce)) {
+    if (absl::IsDataLoss(loaded) && Injected(mvcc::WatchFault::kGcLimitCheckedOnce)) {
       page.mutable_changes()->RemoveLast();
       continue;
     }
