@@ -41,6 +41,7 @@ class PdQueue {
     WaiterDone done;
     uint32_t routes = 1;   // With more, a page of routes from `key` on is wanted.
     std::string end = {};  // Of that page.
+    bool shares = false;   // Other waiters may get the same timestamp.
   };
 
   // `what` describes the value in error messages. One call serves at most `asked_max` waiters.

@@ -135,6 +135,12 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
   history_ = mvcc::Timestamp(response->history_ts());
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
   std::vector<std::pair<WaiterDone, mvcc::Timestamp>> served;
+  if (const uint64_t now = pd::NextExact(first.bits()); now - first.bits() < count) {
+    for (Waiter& waiter : asked_) {
+      if (waiter.shares) served.emplace_back(std::move(waiter.done), mvcc::Timestamp(now));
+    }
+    std::erase_if(asked_, [](const Waiter& waiter) { return waiter.shares; });
+  }
   for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count;
        next = pd::NextExact(next + 1)) {
     if (asked_.empty()) {

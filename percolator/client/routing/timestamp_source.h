@@ -34,6 +34,12 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
     Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done)});
   }
 
+  // Like Get(), but the timestamp is not unique. So one call serves thousands of these, and not
+  // only 256.
+  void GetShared(uint64_t deadline_nanos, WaiterDone done) {
+    Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done), .shares = true});
+  }
+
   // The highest timestamp received so far. PD gives out only higher timestamps from now on.
   mvcc::Timestamp latest() const { return latest_; }
 

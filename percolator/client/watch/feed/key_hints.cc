@@ -21,12 +21,12 @@ class KeyHints : public std::enable_shared_from_this<KeyHints> {
         id_(core.environment.random.Next() | 1) {}
 
   void Renew() {
-    core_.timestamps.Get(core_.environment.DeadlineAfter(kHintRetryDelay),
-                         WhileAlive(owner_, [self = shared_from_this()](const auto& now) {
-                           if (!now.ok()) return self->Fail(now.status());
-                           self->Tell(/*is_watched=*/true);
-                           self->WaitAfter(*now);
-                         }));
+    core_.timestamps.GetShared(core_.environment.DeadlineAfter(kHintRetryDelay),
+                               WhileAlive(owner_, [self = shared_from_this()](const auto& now) {
+                                 if (!now.ok()) return self->Fail(now.status());
+                                 self->Tell(/*is_watched=*/true);
+                                 self->WaitAfter(*now);
+                               }));
   }
 
  private:

@@ -61,9 +61,10 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
     failure_ = PrepareWatch(request_, environment_.options.key_owner);
     if (!failure_.ok()) return;
     deadline_nanos_ = environment_.DeadlineAfter(request_.timeout);
-    core_.timestamps.Get(deadline_nanos_, WhileAlive(weak_from_this(), [this](const auto& now) {
-                           Advance(now.ok() ? BeginAt(*now) : now.status());
-                         }));
+    core_.timestamps.GetShared(deadline_nanos_,
+                               WhileAlive(weak_from_this(), [this](const auto& now) {
+                                 Advance(now.ok() ? BeginAt(*now) : now.status());
+                               }));
   }
 
   void Next(Done<WatchBatch> done) {
@@ -130,11 +131,11 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
   void TakeNews(const absl::Status& status) {
     if (!IsBeingRestored(status)) return Advance(status);
     feeds_.reset();
-    core_.timestamps.Get(environment_.DeadlineAfter(absl::Seconds(1)),
-                         WhileAlive(weak_from_this(), [this, status](const auto&) {
-                           failure_.Update(CheckHistory());
-                           Advance(status);
-                         }));
+    core_.timestamps.GetShared(environment_.DeadlineAfter(absl::Seconds(1)),
+                               WhileAlive(weak_from_this(), [this, status](const auto&) {
+                                 failure_.Update(CheckHistory());
+                                 Advance(status);
+                               }));
   }
 
   void Hold() {
@@ -206,14 +207,14 @@ class RunningWatch : public std::enable_shared_from_this<RunningWatch> {
   // if PD still names it after they have arrived.
   void CheckUpTo(const ChangePosition& arrived) {
     is_checking_ = true;
-    core_.timestamps.Get(environment_.DeadlineAfter(kDefaultTimeout),
-                         WhileAlive(weak_from_this(), [this, arrived](const auto& now) {
-                           is_checking_ = false;
-                           if (MayTryAgain(now.status())) return Advance(absl::OkStatus());
-                           checked_ = arrived;
-                           progress_nanos_ = environment_.now_nanos();
-                           Advance(now.ok() ? CheckHistory() : now.status());
-                         }));
+    core_.timestamps.GetShared(environment_.DeadlineAfter(kDefaultTimeout),
+                               WhileAlive(weak_from_this(), [this, arrived](const auto& now) {
+                                 is_checking_ = false;
+                                 if (MayTryAgain(now.status())) return Advance(absl::OkStatus());
+                                 checked_ = arrived;
+                                 progress_nanos_ = environment_.now_nanos();
+                                 Advance(now.ok() ? CheckHistory() : now.status());
+                               }));
   }
 
   void DeliverBatch(uint64_t now_nanos) {

@@ -302,4 +302,13 @@ TEST_CASE("hints come after each change, and say when they can't", "[watch]") {
 }
 
 }  // namespace
+
+TEST_CASE("thousands of watches share their calls for timestamps", "[client][watch]") {
+  Site site;
+  std::vector<std::unique_ptr<WatchStream>> streams(5000);
+  for (auto& stream : streams) stream = site.client.Watch({.ranges = {KeyRange{}}});
+  site.Watch();
+  CHECK(site.world.tso_calls <= 3);
+}
+
 }  // namespace nokv::client::watch_test
