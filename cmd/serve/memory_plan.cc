@@ -30,6 +30,9 @@ MemoryPlan PlanMemory(const MemoryBudget& budget, store::StoreOptions& store) {
   plan.transactions.commits = queue(16);
   plan.transactions.answers = queue(8);
   plan.transactions.watch_bytes_max = part(8, 32);
+  constexpr uint64_t kOpenWatchBytes = 20 << 10;  // Measured, with gRPC's state of the call.
+  plan.transactions.watches_max =
+      std::min<uint64_t>(plan.transactions.watches_max, buffers / kOpenWatchBytes);
 
   rpc::KvLimits& kv = plan.server.kv;
   kv.requests = queue(16);

@@ -20,7 +20,7 @@ constexpr size_t kConsumersPerTurn = 16;  // The loop's thread also serves write
 // A small response costs about 20 us for each consumer. So a crowded feed rests after one, and the
 // next changes share a response. Otherwise the thread would do little else.
 constexpr size_t kCrowdedFeedConsumers = 32;
-constexpr absl::Duration kRestPerConsumer = absl::Microseconds(80);
+constexpr int kFeedRestFactor = 3;  // Times the duration of the sending.
 constexpr absl::Duration kFeedRestMax = absl::Milliseconds(500);
 constexpr uint64_t kStalledNanos = 5'000'000'000;
 constexpr uint64_t kStalledIfScarceNanos = 2'000'000'000;
@@ -256,7 +256,10 @@ void WatchHub::PullWhenDue(const std::shared_ptr<Feed>& feed) {
     return dependencies_.memory.is_full() ? paused_.push_back(feed) : Pull(feed);
   }
   if (!feed->has_changes || feed->consumers.size() < kCrowdedFeedConsumers) return Pull(feed);
-  dependencies_.after(std::min(kRestPerConsumer * feed->consumers.size(), kFeedRestMax),
+  // Consumers are served in order, so the first is back when all have got the page.
+  const absl::Duration sending =
+      absl::Nanoseconds(dependencies_.clock.MonotonicNanos() - feed->batch_nanos);
+  dependencies_.after(std::min(kFeedRestFactor * sending, kFeedRestMax),
                       std::bind_front(dependencies_.post, [this, weak = std::weak_ptr(feed)] {
                         if (const std::shared_ptr<Feed> rested = weak.lock()) Pull(rested);
                       }));
