@@ -48,15 +48,18 @@ kv::v1::ChangesDelay DelayOf(const Resolution& resolution) {
   return delay;
 }
 
-bool IsSmallPage(const PagePlan& plan) {
+bool IsSmallPage(const PagePlan& plan, uint64_t large_ts) {
   if (!plan.backlogs.empty() || plan.recent.size() > kLoopBlocksMax) return false;
   size_t changes = 0;
+  bool may_be_large = false;
   for (const RecentBlock& block : plan.recent) {
     ForEachReference(block.references, [&](std::string_view reference) {
-      if (reference > plan.after && plan.rows->Contains(PrefixOf(reference))) ++changes;
+      if (reference <= plan.after || !plan.rows->Contains(PrefixOf(reference))) return;
+      ++changes;
+      may_be_large |= plan.with_previous || CommitTsOf(reference) <= large_ts;
     });
   }
-  return changes <= kLoopChangesMax;
+  return changes <= kLoopChangesMax && !may_be_large;
 }
 
 }  // namespace
@@ -104,6 +107,10 @@ void ChangeServer::NoteWritten(Peer& peer, std::string_view key, std::string_vie
   const uint64_t commit_ts = CommitTsOf(reference_);
   peer.indexed.newest_ts = std::max(peer.indexed.newest_ts, commit_ts);
   if (commit_ts <= FutureTs()) present_ts_ = std::max(present_ts_, commit_ts);
+  const mvcc::WriteHead head = *mvcc::DecodeWriteHead(record);
+  if (head.kind == mvcc::WriteKind::kPut && !head.has_value) {
+    large_ts_ = std::max(large_ts_, commit_ts);
+  }
   recent_.Add(reference_);
   watchers_.NoteChange(reference_, peer.raft().is_leader() ? &due_ : nullptr);
 }
@@ -325,8 +332,7 @@ bool ChangeServer::MoveCursor(Watcher& watcher, const Covered& covered, uint64_t
   if (passed_ts < limits.unindexed_ts && !AddBacklogs(watcher, plan)) return true;
   plan.recent = recent_.Find(std::max(watcher.first_ts, passed_ts + 1),
                              std::min(watcher.last_ts, CommitTsOf(plan.through)));
-  if (IsSmallPage(plan)) {
-    // Large values lie in the log, so they go to a reader thread like all that may be on the disk.
+  if (IsSmallPage(plan, large_ts_)) {
     const MemoryReads memory(MemoryReads::Sources::kMemory);
     kv::v1::ChangesPage page;
     if (auto through = ReadChanges(

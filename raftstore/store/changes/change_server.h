@@ -80,6 +80,7 @@ class ChangeServer {
   WatcherTable watchers_;
   std::string reference_;    // A buffer.
   uint64_t present_ts_ = 0;  // The newest commit that was not far in the future.
+  uint64_t large_ts_ = 0;    // The newest commit whose value is not in its write record.
   uint64_t last_call_ = 0;
   uint64_t sweep_nanos_ = 0;    // When the next sweep is due.
   uint64_t swept_version_ = 0;  // The resolver's coverage at the last sweep.

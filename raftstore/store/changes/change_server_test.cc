@@ -225,7 +225,7 @@ TEST_CASE("slow reads for watchers delay no write, and all get their turn", "[st
   feed.request.set_watcher_id(301);
   CHECK(feed.Ask().region_error().has_server_is_busy());
   cluster.node(feed.store).holds_reads = true;
-  const std::string large(1000, 'v');
+  const std::string large(5000, 'v');
   cluster.MustPut("k", large);
   REQUIRE_FALSE(replies[0]->is_there());
   cluster.node(feed.store).holds_reads = false;
