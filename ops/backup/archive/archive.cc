@@ -27,6 +27,9 @@ constexpr uint64_t kBucketPartFactor = 8;
 constexpr int kRivalBackupsMax = 100;
 constexpr size_t kRemovalsMax = 4 << 20;  // In one deletion. The next one removes the rest.
 constexpr size_t kRemovalsPerBatch = 1024;
+// Stands in for a list in a bucket, so that its ID stays taken. No list is so short.
+constexpr std::string_view kTombstone = "deleted\n";
+constexpr uint32_t kTombstonesKept = 500;
 
 std::string_view ExtensionOf(BackupKind kind) {
   return kind == BackupKind::kCluster ? kClusterList : kEmbeddedList;
@@ -162,6 +165,7 @@ absl::StatusOr<std::vector<uint32_t>> Archive::Ids() const {
   ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, ListSmallFolder(*store_, ""));
   std::vector<uint32_t> ids;
   for (const ObjectInfo& object : objects) {
+    if (object.size_bytes == kTombstone.size()) continue;
     if (const auto id = IdOfList(object.name, ExtensionOf(kind_))) ids.push_back(*id);
   }
   std::sort(ids.begin(), ids.end());
@@ -171,7 +175,9 @@ absl::StatusOr<std::vector<uint32_t>> Archive::Ids() const {
 absl::StatusOr<ArchiveList> Archive::ReadList(uint32_t id) const {
   const std::string path = store_->PathOf(ListName(id));
   const absl::StatusOr<std::string> file = store_->Get(ListName(id), kListFileBytesMax);
-  if (absl::IsNotFound(file.status())) return NotFoundError("{}: no backup {}", path_, id);
+  if (file.ok() ? *file == kTombstone : absl::IsNotFound(file.status())) {
+    return NotFoundError("{}: no backup {}", path_, id);
+  }
   RETURN_IF_ERROR(file.status());
   absl::StatusOr<ArchiveList> list = DecodeList(*file);
   RETURN_IF_ERROR(InFile(path, list.status()));
@@ -288,25 +294,32 @@ absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& b
     return FailedPreconditionError("the list of the backup would have {} bytes, but may have {}",
                                    file.size(), kListFileBytesMax);
   }
-  ASSIGN_OR_RETURN(const uint32_t id, StoreList(file, ids.empty() ? 1 : ids.back() + 1, deletions));
+  ASSIGN_OR_RETURN(const uint32_t id, StoreList(file, [&] { return deletions.CheckNoneIsNew(); }));
   ArchiveInfo info = InfoOfList(id, list, file.size());
   info.copied_bytes = writer.written_bytes() + file.size();
   return info;
 }
 
-// Takes the first free ID from `id` on.
-absl::StatusOr<uint32_t> Archive::StoreList(std::string_view file, uint32_t id,
-                                            const Deletions& deletions) {
+// Takes the next ID. `check` comes between choosing and taking it (bucket_guards.h).
+absl::StatusOr<uint32_t> Archive::StoreList(std::string_view file,
+                                            absl::FunctionRef<absl::Status()> check) {
   RETURN_IF_ERROR(CheckKind());
-  RETURN_IF_ERROR(deletions.CheckNoneIsNew());
-  for (int rivals = 0; id != 0 && rivals < kRivalBackupsMax; ++rivals, ++id) {
-    const absl::Status created = store_->Create(ListName(id), file);
-    if (absl::IsAlreadyExists(created)) continue;
-    RETURN_IF_ERROR(created);
-    const absl::Status is_whole = deletions.CheckNoneIsNew();
-    if (is_whole.ok()) return id;
-    RETURN_IF_ERROR(store_->Delete(ListName(id)));
-    return is_whole;
+  for (int rivals = 0; rivals < kRivalBackupsMax; ++rivals) {
+    ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, ListSmallFolder(*store_, ""));
+    uint32_t last = 0;
+    for (auto object = objects.rbegin(); object != objects.rend(); ++object) {
+      const std::optional<uint32_t> id = IdOfList(object->name, ExtensionOf(kind_));
+      if (!id.has_value()) continue;
+      last = std::max(last, *id);
+      if (object->size_bytes == kTombstone.size() && last - *id > kTombstonesKept) {
+        store_->Delete(object->name).IgnoreError();  // Else the next call removes it.
+      }
+    }
+    if (last == UINT32_MAX) break;
+    RETURN_IF_ERROR(check());
+    const absl::Status created = store_->Create(ListName(last + 1), file);
+    if (created.ok()) return last + 1;
+    if (!absl::IsAlreadyExists(created)) return created;
   }
   return FailedPreconditionError("{}: has no free ID for a backup", path_);
 }
@@ -375,7 +388,10 @@ absl::Status Archive::Delete(std::span<const uint32_t> ids, Progress& progress) 
   HashSet used;
   ASSIGN_OR_RETURN(const bool knows_all_used, AddAllUsedParts(kept, pages, used, progress));
 
-  for (const uint32_t id : ids) RETURN_IF_ERROR(store_->Delete(ListName(id)));
+  for (const uint32_t id : ids) {
+    RETURN_IF_ERROR(parts_.is_in_bucket() ? store_->Put(ListName(id), kTombstone)
+                                          : store_->Delete(ListName(id)));
+  }
   // Otherwise a power cut could bring back a list without its parts. That includes a list which an
   // interrupted call has removed.
   RETURN_IF_ERROR(store_->Sync(""));
@@ -397,7 +413,7 @@ absl::Status Archive::RemoveUnused(HashSet& pages, HashSet& used, Progress& prog
       progress.Say(fmt::format("unused parts stay for now: {}", StdView(alone.message())));
       return deletions.Withdraw();
     }
-    RETURN_IF_ERROR(CheckKind());
+    RETURN_IF_ERROR(StoreList(kTombstone, [] { return absl::OkStatus(); }).status());
     ASSIGN_OR_RETURN(const std::vector<uint32_t> ids, Ids());
     ASSIGN_OR_RETURN(const bool knows_all_used, AddAllUsedParts(ids, pages, used, progress));
     if (!knows_all_used) return deletions.Withdraw();

@@ -42,7 +42,7 @@ absl::StatusOr<BackupKind> KindOfBackups(vfs::FileSystem& files, const std::stri
 std::string UnreadableBackupText(uint32_t id, const absl::Status& cause);
 
 struct ArchiveInfo {
-  uint32_t id = 0;  // 1, 2, 3, ... Reused only if the newest backup was deleted.
+  uint32_t id = 0;  // 1, 2, 3, ... Only a directory reuses one, if its newest was deleted.
   uint64_t created_ms = 0;
   uint64_t cluster_id = 0;  // Or the ID of an embedded database.
   uint64_t timestamp = 0;
@@ -115,8 +115,8 @@ class Archive {
                        ArchiveList* list) const;
   absl::StatusOr<ArchiveInfo> Write(RowSource& source, const NewBackup& backup, Executor& executor,
                                     Progress& progress);
-  absl::StatusOr<uint32_t> StoreList(std::string_view file, uint32_t id,
-                                     const Deletions& deletions);
+  absl::StatusOr<uint32_t> StoreList(std::string_view file,
+                                     absl::FunctionRef<absl::Status()> check);
   void BeginReadingPages(std::span<const uint32_t> ids, Progress& progress) const;
   // Adds the names of a backup's files to `used`, and returns the size of the data in the added
   // parts. `pages` has the pages that were read before.

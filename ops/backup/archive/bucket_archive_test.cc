@@ -93,9 +93,9 @@ struct BucketWithBackup {
         .status();
   }
 
-  static absl::Status DeleteFirst(const std::shared_ptr<MemBucket>& bucket) {
+  static absl::Status Delete(const std::shared_ptr<MemBucket>& bucket, uint32_t id = 1) {
     ASSIGN_OR_RETURN(Archive archive, Archive::Open(bucket, Archive::Use::kDelete));
-    return archive.Delete(std::vector<uint32_t>{1}, NoProgress());
+    return archive.Delete(std::vector<uint32_t>{id}, NoProgress());
   }
 
   static RowMap RowsIn(RowSource& rows, const KeyRange& range) {
@@ -133,8 +133,7 @@ TEST_CASE("a backup or deletion that pauses at any request harms no backup", "[a
     BucketWithBackup test;
     absl::Status added;
     const auto run = [&](bool is_backup, const std::shared_ptr<MemBucket>& bucket) {
-      is_backup ? added.Update(test.Add(bucket))
-                : BucketWithBackup::DeleteFirst(bucket).IgnoreError();
+      is_backup ? added.Update(test.Add(bucket)) : BucketWithBackup::Delete(bucket).IgnoreError();
     };
     const auto paused = test.Connect();
     int requests = 0;
@@ -169,14 +168,17 @@ TEST_CASE("a reader delays deletions, and old signs and deletions go", "[archive
   BucketWithBackup test;
   {
     const auto reader = Archive::Open(test.Connect(), Archive::Use::kRead);
-    CHECK(absl::IsFailedPrecondition(BucketWithBackup::DeleteFirst(test.Connect())));
+    CHECK(absl::IsFailedPrecondition(BucketWithBackup::Delete(test.Connect())));
   }
-  REQUIRE_OK(BucketWithBackup::DeleteFirst(test.Connect()));
+  REQUIRE_OK(BucketWithBackup::Delete(test.Connect()));
   REQUIRE_OK(test.Add(test.Connect()));
   REQUIRE_OK(test.Connect()->Put("running/0123456789abcdef", ""));
   test.content.Pass(absl::Hours(25));
-  REQUIRE_OK(BucketWithBackup::DeleteFirst(test.Connect()));
-  CHECK(test.content.objects.size() == 1);  // The last deletion.
+  REQUIRE_OK(BucketWithBackup::Delete(test.Connect(), 3));
+  CHECK(test.content.objects.size() == 5);  // Four tombstones, and the last deletion.
+  REQUIRE_OK(test.Connect()->Put("001000.cluster", "deleted\n"));
+  REQUIRE_OK(test.Add(test.Connect()));
+  CHECK(test.content.objects.begin()->first == "001000.cluster");
 }
 
 TEST_CASE("short scans in turn download each file once", "[archive][bucket]") {

@@ -6,12 +6,13 @@
 // A deletion yields to a fresh sign. But signs must expire, and a paused process can continue at
 // any time. So safety rests on this order:
 //
-// 1. A deletion publishes its names. Then it reads the lists of backups again, and spares their
-// parts.
-// 2. A backup avoids all published names.
-// 3. A backup looks for new deletions before and after it stores its list. It fails if it finds
-// one.
+// 1. A deletion publishes its names, and takes the next ID with a tombstone. Then it reads the
+//    lists again, and spares their parts.
+// 2. A backup avoids the names that were published when it began.
+// 3. At its end, it chooses the next ID, fails if there is a new deletion, and creates its list. If
+//    the ID is taken, it repeats this step. So its list comes before the tombstone, or never.
 //
+// A tombstone also replaces a deleted list. No ID returns, so a late request hits no other backup.
 // The names stay for a day, because a request may arrive late. A deletion works for half of that.
 //
 // Thread-safety: none.

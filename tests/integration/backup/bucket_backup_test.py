@@ -222,7 +222,7 @@ class Faults(Commands):
             self.assertEqual(self.backup("create", *source)["id"], 1)
             self.check_restore(1)
             self.backup("delete", 1)
-            self.assertEqual(self.parts() + self.bucket.names(self.prefix + "0"), [])
+            self.assertEqual(self.parts() + self.ids(), [])
 
     def test_a_stall(self):
         stalls = {"PUT": "stall", "GET": "stall"}
@@ -272,7 +272,7 @@ class Faults(Commands):
         self.addCleanup(may_continue.set)
 
         def pause(request):
-            if request.method == "PUT" and request.name.endswith(".cluster"):
+            if request.method == "PUT" and request.name.endswith(".cluster") and not is_paused.is_set():
                 is_paused.set()
                 may_continue.wait()
             return "403" if is_paused.is_set() and request.method == "PUT" and "/running/" in request.name else None
@@ -283,8 +283,10 @@ class Faults(Commands):
         self.assertIn("another process", self.backup("delete", 1, code=FAILURE))
         self.bucket.seconds_ahead += 100
         self.backup("delete", 1)
+        tombstone = self.bucket.objects[self.prefix + "000002.cluster"]
         may_continue.set()
         self.assertIn("make the backup again", self.finish(process, FAILURE))
+        self.assertEqual(self.bucket.objects[self.prefix + "000002.cluster"], tombstone)
         self.bucket.fault = lambda request: None
         self.check_restore(self.backup("create", *SOURCES["cluster"])["id"])
 
