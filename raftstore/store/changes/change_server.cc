@@ -75,7 +75,12 @@ ChangeServer::ChangeServer(const StoreParts& parts, Resolver& resolver)
 
 void ChangeServer::Serve(std::unique_ptr<Pending> pending) {
   if (shared_.cluster_version < kWatchVersion) {
-    return RefuseChanges(*pending, ClusterVersionTooLow(shared_.cluster_version, kWatchVersion));
+    // A store with an empty disk doesn't know the cluster's version, and must not end a watch.
+    RegionError error;
+    error.set_message("PD has not admitted this store");
+    error.mutable_not_leader();
+    if (shared_.is_admitted) error = ClusterVersionTooLow(shared_.cluster_version, kWatchVersion);
+    return RefuseChanges(*pending, std::move(error));
   }
   const kv::v1::ChangesRequest& request = pending->command.changes();
   if (Refusal refusal = CheckChanges(request)) return RefuseChanges(*pending, *std::move(refusal));

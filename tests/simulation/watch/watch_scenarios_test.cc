@@ -1,4 +1,4 @@
-// Ten situations in which the change feeds of other databases went wrong.
+// Ten situations in which the change feeds of other databases went wrong, and one from random runs.
 #include "percolator/client/cause.h"
 #include "tests/simulation/watch/test_scene.h"
 
@@ -221,6 +221,24 @@ TEST_CASE("a replica that returns with a copy repeats and omits nothing", "[scen
   scene.CatchUp(resumed);
   CHECK(stream.changes() == 101);
   CHECK(resumed.changes() == 100);
+}
+
+TEST_CASE("a store that returns with an empty disk ends no watch", "[simulation]") {
+  Scene scene;
+  const Stream& stream = scene.Watch();
+  scene.Pass(5);
+  scene.Separate(StoreHostId(1), PdHostId(1));
+  scene.cluster().KillStore(1, Death::kProcess, absl::Milliseconds(1));
+  scene.cluster().store(1).LoseDisk();
+  scene.world().queue.Pause(StoreHostId(2), absl::Seconds(6));
+  scene.world().queue.Pause(StoreHostId(3), absl::Seconds(6));
+  const Stream& later = scene.Watch();
+  scene.Pass(10);
+  scene.Commit(Scene::Puts({"a"}));
+  for (const Stream* const each : {&stream, &later}) {
+    scene.CatchUp(*each);
+    CHECK(each->changes() == 1);
+  }
 }
 
 }  // namespace nokv::simulation

@@ -156,6 +156,7 @@ absl::Status StoreFeeds::Take(const Call& call, absl::StatusOr<kv::v1::ChangesRe
     return absl::OkStatus();
   }
   kv::v1::ChangesPage& page = *response->mutable_page();
+  version_due_nanos_ = UINT64_MAX;  // The cluster has the version, so all stores will learn it.
   feed.backoff.Reset();
   feed.obstacle = DescribeDelay(call.store, page.delay());
   if (std::exchange(feed.coverage, page.coverage()) != page.coverage()) {

@@ -59,7 +59,7 @@ class StoreFeeds : public std::enable_shared_from_this<StoreFeeds> {
   Core& core_;
   const WatchRequest& request_;
   const std::function<void(const absl::Status&)> on_news_;
-  const uint64_t version_due_nanos_;
+  uint64_t version_due_nanos_;
   kv::v1::ChangesRequest common_;  // The fields that all calls have.
   ChangeMerger merger_;
   std::map<uint64_t, Feed> feeds_;  // By store ID.
