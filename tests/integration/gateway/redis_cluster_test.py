@@ -78,6 +78,31 @@ class ClusterAway(cluster_case.Case):
         self.assertEqual(processes.ask(port, "XADD", "s", "2-1", "f", "new"), b"$3\r\n2-1\r\n")
         self.assertIn(redis_server.encode("f", "new"), waiting.reply())
 
+    def test_waiting_clients_are_not_polled_and_outlast_a_store(self):
+        ports = self.cluster.metrics_of_store.values()
+        self.cluster.start()
+        other, port = self.cluster.new_gateway("other-gateway")
+        other.start()
+        self.addCleanup(other.kill)
+        keys = [f"queue-{number}" for number in range(200)]
+        waiting = self.cluster.connect()
+        waiting.send(redis_server.encode("BLPOP", *keys, 0))
+        self.wait_for("the client waits", lambda: b"blocked_clients:1\r" in self.cluster.ask("INFO", "clients"))
+
+        def keys_read():
+            return sum(processes.metric(metrics, "nokv_store_keys_read_total") for metrics in ports)
+
+        def is_quiet():
+            before = keys_read()
+            time.sleep(2)
+            return before >= len(keys) > keys_read() - before
+
+        self.wait_for("the gateway stops reading", is_quiet)
+        self.cluster.stores[1].kill()
+        self.wait_for("the other gateway pushes",
+                      lambda: (processes.ask(port, "RPUSH", keys[7], "x") or b"").startswith(b":"))
+        self.assertEqual(waiting.reply(), redis_server.encode(keys[7], "x"))
+
     def test_blocks_happen_once_and_as_a_whole_while_stores_are_killed(self):
         """Each block increments the same keys in all regions, so their counts must stay equal. Each
         command of a pipeline happens once, too, although they share transactions."""
