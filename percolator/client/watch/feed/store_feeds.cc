@@ -15,6 +15,22 @@ constexpr size_t kFeedPageBytesMax = 1 << 20;
 constexpr absl::Duration kFeedSearchPeriod = absl::Milliseconds(300);
 // Stores learn the version of a new or upgraded cluster only after a few heartbeats.
 constexpr absl::Duration kVersionWait = absl::Seconds(4);
+constexpr absl::Duration kBusyFeedPause = absl::Milliseconds(15);
+
+// True if the watch has caught up with a store that commits very often. A pause then makes the
+// pages fewer and larger, which leaves more CPU to the writers.
+bool IsBusyPage(const ChangePosition& after, const kv::v1::ChangesPage& page) {
+  constexpr uint64_t kTransactionsMin = 8;
+  constexpr uint64_t kTransactionsPerMsMin = 2;
+  if (page.through().start_ts() != 0) return false;
+  uint64_t transactions = 0;
+  uint64_t start_ts = 0;
+  for (const kv::v1::KeyChange& change : page.changes()) {
+    if (std::exchange(start_ts, change.start_ts()) != change.start_ts()) ++transactions;
+  }
+  const uint64_t span_ms = mvcc::Timestamp(page.through().commit_ts() - after.commit).millis();
+  return transactions >= std::max(kTransactionsMin, kTransactionsPerMsMin * span_ms);
+}
 
 std::string DescribeDelay(uint64_t store, const kv::v1::ChangesDelay& delay) {
   switch (delay.reason()) {
@@ -166,6 +182,8 @@ absl::Status StoreFeeds::Take(const Call& call, absl::StatusOr<kv::v1::ChangesRe
     merger_.Cover(call.store, covered);
   } else if (call.only_checks) {
     Pause(call.store, kFeedSearchPeriod);
+  } else if (IsBusyPage(call.after, page)) {
+    Pause(call.store, kBusyFeedPause);
   }
   if (!call.only_checks) merger_.Add(call.store, call.after, page);
   return absl::OkStatus();

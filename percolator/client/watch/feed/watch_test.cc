@@ -199,6 +199,18 @@ TEST_CASE("a watch of 10,000 regions makes calls for stores, not for regions", "
   CHECK(site.calls + site.world.route_calls < 20);
 }
 
+TEST_CASE("a watch pauses between the pages of a busy store", "[watch]") {
+  Site site(std::vector<std::string>{});
+  Watcher watcher = site.Watch();
+  site.ReadUpTo(watcher, site.Commit({{"a", "1"}}));
+  for (int i = 0; i < 200; ++i) site.Commit({{"a", "2"}});
+  const int calls = site.calls;
+  CHECK(site.Read(watcher).transactions.size() == 200);
+  CHECK(site.calls == calls);
+  site.ReadUpTo(watcher, site.Commit({{"a", "3"}}));
+  CHECK(site.seen == site.written);
+}
+
 TEST_CASE("a watch excludes its start and includes its end", "[watch]") {
   Site site;
   const Timestamp after = site.Commit({{"a", "1"}});
