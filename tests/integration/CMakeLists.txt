@@ -132,6 +132,7 @@ if(TARGET nokv_client_grpc)
   add_executable(bank_mirror programs/bank_mirror.cc)
   target_link_libraries(bank_mirror PRIVATE nokv::client_grpc nokv_build_flags)
   nokv_cluster_test(watch_bank_test WAITS $<TARGET_FILE:bank_mirror>)
+  nokv_cluster_test(watch_locks_test WAITS)
   nokv_cluster_test(watch_mistakes_test WAITS)
 endif()
 
