@@ -88,7 +88,7 @@ class Guide(packages.Case):
     @unittest.skipUnless(packages.IS_LONG, "only at length")
     def test_from_git(self):
         clone = self.folder / "clone"
-        run("git", "clone", "--quiet", "--depth", "1", ROOT.as_uri(), clone)
+        run("git", "clone", "--quiet", "--single-branch", ROOT.as_uri(), clone)
         run(*PIP, "--target", self.app / "python", f"git+{clone.as_uri()}#subdirectory=clients/python")
         run("npm", "ci", "--no-audit", "--prefix", clone / "clients/node", cwd=self.app)
         run(*NPM, "--install-links", clone / "clients/node", cwd=self.app)
