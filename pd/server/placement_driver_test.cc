@@ -127,6 +127,7 @@ TEST_CASE("timestamps begin where a lost driver's ended", "[pd][server]") {
   const uint64_t start = MakeTimestamp(machine.clock.WallMillis() + 5000, 17);
   const auto driver = machine.Open({.timestamp_start = start});
   REQUIRE(driver->GetTimestamps(1)->first >= start);
+  REQUIRE(driver->history_ts() == start);
   REQUIRE(driver->GetStats().timestamp_lead_ms >= 5000);
 }
 

@@ -37,7 +37,9 @@ SharedState::SharedState(const PlacementOptions& settings, const PlacementEnviro
           env.clock),
       ids(saved.id_mark, options.id_start,
           [this](uint64_t high_water_mark) { return storage->SaveIdMark(high_water_mark); }),
-      history_ts(saved.history_ts),
+      // A PD that replaces a lost one doesn't know which restores there have been.
+      history_ts(std::max<uint64_t>(saved.history_ts,
+                                    options.timestamp_start > 1 ? options.timestamp_start : 0)),
       tasks(env.executor),
       cluster(options.liveness),
       operators(options.operators),
