@@ -355,6 +355,25 @@ TEST_CASE("lost history and a damaged last segment begin a new chain", "[backup]
   site.RequireAllTimesFrom(second_ts);
 }
 
+TEST_CASE("the latest time doesn't pass over a backup that may be newer", "[backup]") {
+  Site site(1);
+  site.CatchUp();
+  const uint64_t end_ts = site.cluster.now_ts;
+  MapRows source;
+  source.rows = site.cluster.Snapshot(end_ts);
+  const NewBackup later{.cluster_id = kCluster + 1, .timestamp = end_ts + 1, .part_bytes = 256};
+  REQUIRE_OK(archive_test::AddBackup(site.files, source, later).status());
+  const auto advises = Catch::Contains(fmt::format("--at {}", end_ts));
+  CHECK_THAT(site.Times().Latest().status().ToString(),
+             Catch::Contains("another cluster") && advises);
+  REQUIRE_OK(site.Times().Verify(site.executor, site.progress));
+
+  REQUIRE_OK(site.store->Put("000002.cluster", "x"));
+  CHECK_THAT(site.Times().Latest().status().ToString(),
+             Catch::Contains("backup 2 can't be read") && advises);
+  REQUIRE_OK(site.Restore(end_ts));
+}
+
 TEST_CASE("retention keeps the chains of the remaining backups, also if it is killed", "[backup]") {
   Site site(GENERATE(1, 2, 3));
   site.Run(20);

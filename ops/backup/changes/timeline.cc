@@ -58,6 +58,17 @@ absl::StatusOr<uint64_t> Timeline::Latest() const {
       latest_ts = std::max(latest_ts, backup.timestamp);
     }
   }
+  // Full backups may have gone on long after the follower's end, also from a restored cluster.
+  for (const ArchiveInfo& backup : backups_) {
+    if (backup.status.ok() && backup.timestamp <= latest_ts) continue;
+    return FailedPreconditionError(
+        "the latest state is unclear, because backup {} {}\n"
+        "restore a backup by its ID, or cluster {:016x} as of {} with --at {}",
+        backup.id,
+        backup.status.ok() ? "is newer than the changes, but of another cluster"
+                           : fmt::format("can't be read: {}", StdView(backup.status.message())),
+        last.cluster_id, TimeText(latest_ts), latest_ts);
+  }
   return latest_ts;
 }
 
@@ -110,7 +121,7 @@ absl::Status Timeline::Verify(Executor& executor, Progress& progress) const {
                                   [](const CommittedRow&) { return absl::OkStatus(); }));
     if (chain.last < index_.last) RETURN_IF_ERROR(files_.Read(chain.last + 1).status());
   }
-  return Latest().status();
+  return files_.Read(index_.last).status();
 }
 
 absl::Status Timeline::Trim(Executor& executor, Progress& progress) const {
