@@ -80,16 +80,29 @@ class Sizes(watches.WatchCase):
         self.assertTrue(versions == {row.key: row.commit_ts for row in rows})
         print(f"\n{count} transactions", end="", file=sys.stderr)
 
+    def begin_all(self, connections, prefixes):
+        """Opens all at once. Repeats those that a busy machine has not begun in time."""
+        def begin(i):
+            return connections[i % len(connections)].stub.Watch(request_for(prefixes[i]), timeout=self.patience_seconds)
+
+        streams, waiting = [*map(begin, range(MANY))], [*range(MANY)]
+        for i in waiting:
+            try:
+                next(streams[i])
+            except grpc_client.grpc.RpcError as error:
+                self.assertTrue(error.code().name == "UNAVAILABLE" and len(waiting) < 2 * MANY, error)
+                streams[i] = begin(i)
+                waiting.append(i)
+        print(f"{len(waiting) - MANY} calls were repeated", end="", file=sys.stderr)
+        return streams
+
     def check_many_watches(self, prefixes):
         self.start(("readwrite", ""), borders=("w/3", "w/6"))
         connections = [self.connect(1 + i % 3) for i in range(MANY // WATCHES_PER_CONNECTION)]
         for connection in connections:
             connection.begin()  # Only 128 calls may wait for the check of a password.
         with self.phase(f"{MANY} watches of {len(set(prefixes))} prefixes begin"):
-            streams = [connections[i % len(connections)].stub.Watch(request_for(prefix), timeout=self.patience_seconds)
-                       for i, prefix in enumerate(prefixes)]
-            for stream in streams:
-                next(stream)
+            streams = self.begin_all(connections, prefixes)
         with self.phase("they are idle"):
             time.sleep(IDLE_SECONDS)
         self.wait_for("the stores count them", lambda: self.total("watches") == MANY)
