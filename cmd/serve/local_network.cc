@@ -2,6 +2,7 @@
 
 #include "lib/net/grpc/memory_queue.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <unordered_map>
 #include <utility>
@@ -17,6 +18,7 @@ class LocalNetwork::Calls {
   uint64_t Add(absl::Duration deadline, Done done) {
     MutexLock lock(mutex_);
     waiting_[++last_id_] = {.deadline = deadline, .done = std::move(done)};
+    earliest_ = std::min(earliest_, deadline);
     return last_id_;
   }
 
@@ -34,7 +36,10 @@ class LocalNetwork::Calls {
   std::vector<uint64_t> Late(absl::Duration now) {
     std::vector<uint64_t> late;
     MutexLock lock(mutex_);
+    if (now < earliest_) return late;  // Thousands of watches may wait.
+    earliest_ = absl::InfiniteDuration();
     for (const auto& [id, call] : waiting_) {
+      earliest_ = std::min(earliest_, call.deadline);
       if (call.deadline <= now) late.push_back(id);
     }
     return late;
@@ -55,6 +60,7 @@ class LocalNetwork::Calls {
   Executor& executor_;
   Mutex mutex_;
   uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Duration earliest_ ABSL_GUARDED_BY(mutex_);  // No deadline lies before it.
   std::unordered_map<uint64_t, Waiting> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -13,6 +13,9 @@ namespace {
 constexpr uint32_t kPageWaitMs = 800;  // An idle page arrives before the next batch is due.
 constexpr size_t kFeedPageBytesMax = 1 << 20;
 constexpr absl::Duration kFeedSearchPeriod = absl::Milliseconds(300);
+// Overload makes all watches search, so a search must not multiply their work.
+constexpr absl::Duration kFeedSearchPeriodMax = absl::Milliseconds(2400);
+constexpr uint32_t kFollowerWaitMs = 4000;
 // Stores learn the version of a new or upgraded cluster only after a few heartbeats.
 constexpr absl::Duration kVersionWait = absl::Seconds(4);
 constexpr absl::Duration kBusyFeedPause = absl::Milliseconds(15);
@@ -89,8 +92,10 @@ void StoreFeeds::Search(const std::string& key) {
   const bool is_repeat = searched_key_ == key;
   if (is_repeat && environment.now_nanos() < next_search_nanos_) return;
   searched_key_ = key;
-  next_search_nanos_ = environment.DeadlineAfter(kFeedSearchPeriod);
-  environment.After(kFeedSearchPeriod,
+  search_period_ =
+      is_repeat ? std::min(2 * search_period_, kFeedSearchPeriodMax) : kFeedSearchPeriod;
+  next_search_nanos_ = environment.DeadlineAfter(search_period_);
+  environment.After(search_period_,
                     WhileAlive(weak_from_this(), [this] { on_news_(absl::OkStatus()); }));
   if ((AddStoresOf(key) && !is_repeat) || std::exchange(is_loading_route_, true)) return;
   // The source may answer from the cache unless the route is doubtful.
@@ -134,6 +139,7 @@ void StoreFeeds::AskStore(uint64_t store, Feed& feed) {
   }
   request.set_reach_ts(goal);
   request.set_known_coverage(feed.coverage);
+  if (!position && feed.coverage != 0) request.set_wait_ms(kFollowerWaitMs);
   if (only_checks) request.set_bytes_max(1);
   feed.call = ++calls_;
   feed.has_goal = goal != 0;

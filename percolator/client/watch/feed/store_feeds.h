@@ -65,6 +65,7 @@ class StoreFeeds : public std::enable_shared_from_this<StoreFeeds> {
   std::map<uint64_t, Feed> feeds_;  // By store ID.
   uint64_t calls_ = 0;
   std::optional<std::string> searched_key_;
+  absl::Duration search_period_;
   uint64_t next_search_nanos_ = 0;  // For the same key.
   bool is_loading_route_ = false;
 };
