@@ -70,6 +70,25 @@ TEST_CASE("a reader gets past the locks of a dead client whose primary is foreig
   REQUIRE(f.as_user.denials == 0);
 }
 
+TEST_CASE("a lock that names a secondary key as its primary holds no watch back",
+          "[client][users]") {
+  Wide f;
+  errors::v1::KeyError error;
+  error.set_key("z");
+  error.mutable_locked()->set_primary_key("m");
+  f.DieAt([&error](const kv::v1::Command& command) {
+    if (command.has_commit()) error.mutable_locked()->set_start_ts(command.commit().start_ts());
+    return command.has_commit();
+  });
+  const mvcc::Timestamp now = f.Now();
+  absl::StatusOr<SettledLock> settled;
+  f.client.SettleLock(error, {.reader = now}, [&](const auto& answer) { settled = answer; });
+  f.world.time.RunFor(absl::Milliseconds(100));
+  REQUIRE(settled.ok());
+  REQUIRE(settled->min_commit > now);
+  REQUIRE(f.world.data.Locked().size() == 3);
+}
+
 TEST_CASE("a user's write waits for a hidden lock only while it lives", "[client][users]") {
   WithUser f({{.prefix = "m", .may_write = true}});
   f.DieAt(IsCommitCommand);

@@ -317,14 +317,18 @@ kv::v1::ResolveLockResponse TestData::Resolve(const kv::v1::ResolveLockRequest& 
 }
 
 kv::v1::CheckTxnStatusResponse TestData::Status(const kv::v1::CheckTxnStatusRequest& request) {
-  const mvcc::StatusAnswer answer =
-      Unwrap(mvcc::EvaluateStatus(store, {.primary = request.primary_key(),
-                                          .transaction = NameOf(request),
-                                          .reader = Timestamp(request.caller_start_ts()),
-                                          .current = Timestamp(request.current_ts()),
-                                          .rolls_back_missing = request.rollback_if_missing(),
-                                          .must_end = request.must_end()}));
+  auto evaluated = mvcc::EvaluateStatus(store, {.primary = request.primary_key(),
+                                                .transaction = NameOf(request),
+                                                .reader = Timestamp(request.caller_start_ts()),
+                                                .current = Timestamp(request.current_ts()),
+                                                .rolls_back_missing = request.rollback_if_missing(),
+                                                .must_end = request.must_end()});
   kv::v1::CheckTxnStatusResponse response;
+  if (absl::IsInvalidArgument(evaluated.status())) {
+    response.mutable_region_error()->set_message(std::string(evaluated.status().message()));
+    return response;
+  }
+  const mvcc::StatusAnswer answer = Unwrap(std::move(evaluated));
   if (const auto* alive = std::get_if<mvcc::Alive>(&answer)) {
     store.Apply(alive->changes);
     response.mutable_alive()->set_ttl_ms(alive->ttl_ms);

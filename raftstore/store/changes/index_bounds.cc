@@ -11,6 +11,7 @@ namespace nokv::store {
 namespace {
 
 constexpr size_t kBoundsSeenPerSecond = 256;
+constexpr uint64_t kBoundAheadMsMax = 10'000;  // A follower asks PD for the time only now and then.
 
 }  // namespace
 
@@ -51,6 +52,7 @@ void IndexBounds::Save() {
   const PeerTable::All& all = parts_.peers.all();
   auto next = all.upper_bound(last_seen_);
   if (next == all.end()) next = all.begin();
+  const uint64_t future_ts = parts_.shared.last_timestamp + pd::MakeTimestamp(kBoundAheadMsMax, 0);
   WriteBatch batch;
   for (size_t seen = 0; next != all.end() && seen < kBoundsSeenPerSecond; ++next, ++seen) {
     last_seen_ = next->first;
@@ -58,6 +60,8 @@ void IndexBounds::Save() {
     const raft::Index applied = next->second->raft().applied();
     const bool is_at_rest = std::exchange(indexed.seen_at, applied) == applied;
     if (!is_at_rest || indexed.above_ts == UINT64_MAX || next->second->is_frozen()) continue;
+    // With an invented commit as its bound, the region would need a scan for every page.
+    if (indexed.newest_ts > future_ts) continue;
     if (std::exchange(indexed.saved_at, applied) == applied) continue;
     const NewestCommit record{.applied = applied,
                               .commit_ts = std::max(indexed.above_ts, indexed.newest_ts)};

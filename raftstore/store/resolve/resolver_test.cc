@@ -122,6 +122,31 @@ TEST_CASE("a slow transaction is pushed at doubling intervals", "[store][resolve
   REQUIRE(pushes[3] - pushes[2] >= 19);
   REQUIRE(watcher.Reaches(min_commit - 1));
   REQUIRE_FALSE(watcher.Reaches(min_commit));
+
+  for (; tenths < 1100; ++tenths) {
+    watcher.ReachesNow();
+    cluster.Pass(absl::Milliseconds(100));
+    REQUIRE(tenths - pushes.back() < 320);  // The doubling has a limit.
+  }
+}
+
+TEST_CASE("a commit in the future causes no scans after a restart", "[store][resolve]") {
+  WatchedCluster cluster;
+  const uint64_t start = cluster.GetTimestamp();
+  cluster.MustLock(cluster.leader, "y", start);
+  cluster.MustResolve(cluster.leader, start, 2 * start);
+  cluster.Pass(absl::Seconds(5));
+  for (const StoreId id : {1, 2, 3}) {
+    cluster.Stop(id);
+    cluster.Open(id);
+  }
+  const StoreId leader = cluster.Leader();
+  cluster.Pass(absl::Seconds(2));
+  cluster.next_timestamp() += 1000;
+  Watcher watcher(cluster, leader, "c");
+  REQUIRE(watcher.Reaches(cluster.MustPut("b", "v")));
+  REQUIRE(watcher.keys == "b");
+  REQUIRE(cluster.StatisticsOf(leader).backlog_scans == 0);
 }
 
 TEST_CASE("the lowest floor is found behind thousands of locks", "[store][resolve]") {

@@ -13,6 +13,7 @@ namespace {
 constexpr uint64_t kSlowAfterMs = 50;
 constexpr uint64_t kStatusIntervalNanos = 200'000'000;
 constexpr uint64_t kFirstPushNanos = 500'000'000;
+constexpr uint64_t kPushIntervalNanosMax = 30'000'000'000;
 
 // A pushed transaction is kept longer, because its intervals would otherwise begin anew.
 constexpr uint64_t kSlowKeptNanos = 1'000'000'000;
@@ -65,7 +66,8 @@ void SlowTransactions::Ask(const Peer& peer, std::string_view key, LockIndex::Fl
   request.set_is_of_many_keys(true);
   if (shared_.now_nanos >= transaction.push_nanos) {
     request.set_caller_start_ts(shared_.last_timestamp);
-    transaction.push_nanos = 2 * shared_.now_nanos - transaction.first_met_nanos;
+    const uint64_t age_nanos = shared_.now_nanos - transaction.first_met_nanos;
+    transaction.push_nanos = shared_.now_nanos + std::min(age_nanos, kPushIntervalNanosMax);
     transaction.was_pushed = true;
   }
   transaction.is_asked = true;
