@@ -19,7 +19,8 @@ from concurrent.futures import ProcessPoolExecutor
 
 from backup import MIB, Cluster, Run, run
 from harness.buckets import FakeS3
-from processes import scratch
+from harness.daemons import Group, free_port
+from processes import cluster_processes, scratch
 from rdb_file import write_rdb
 
 
@@ -69,11 +70,27 @@ class Comparison:
             cluster.start()
             yield ["--pd-addr", cluster.pd_address]
 
+    def fill(self, data: str) -> None:
+        size, value_bytes = int(self.options.megabytes * 1e6), self.options.value_bytes
+        if not self.options.compressible:
+            write_rdb(f"{data}.rdb", size, value_bytes)
+            run([self.nokv, "import", "--rdb", f"{data}.rdb", "--workdir", data])
+            os.remove(f"{data}.rdb")
+            return
+        port = free_port()
+        pathlib.Path(f"{data}.txt").write_text(
+            "".join(f"COPY first {key}\r\n" for key in range(size // value_bytes)))
+        with Group(self.folder) as group:
+            group.add(group.daemon("gateway", [f"{self.nokv}-redis", "--workdir", data, "--addr", f"127.0.0.1:{port}"]))
+            group.wait_until("the gateway serves", lambda: cluster_processes.ask(port, "DBSIZE") == b":0\r\n")
+            cluster_processes.ask(port, "SET", "first", "x" * value_bytes)
+            run(["redis-cli", "-p", str(port), "--pipe", "--pipe-timeout", "0"], f"{data}.txt")
+            group.added[0].stop()
+
     def measure(self) -> None:
-        rdb, data = f"{self.folder}/dump.rdb", f"{self.folder}/data"
-        write_rdb(rdb, int(self.options.megabytes * 1e6), self.options.value_bytes)
-        run([self.nokv, "import", "--rdb", rdb, "--workdir", data])
-        os.remove(rdb)
+        data = f"{self.folder}/data"
+        self.fill(data)
+        print(f"The database has {sum(file.stat().st_size for file in os.scandir(data)) // MIB:,} MiB.\n")
         print("| work | bucket: peak MiB | bucket: seconds | directory: seconds | share of the rate |\n"
               "|---|---:|---:|---:|---:|")
         self.create("backup of an embedded database", "--workdir", data)
@@ -96,6 +113,7 @@ def main() -> None:
     parser.add_argument("--dir", required=True, help="scratch folder; it chooses the disk")
     parser.add_argument("--megabytes", type=float, default=500, help="of data (default: 500)")
     parser.add_argument("--value-bytes", type=int, default=100, help="of each (default: 100)")
+    parser.add_argument("--compressible", action="store_true", help="values of one letter: saves disk space and time")
     parser.add_argument("--delay-ms", type=float, default=20, help="of each request (default: 20)")
     parser.add_argument("--runs", type=int, default=3, help="of each command (default: 3)")
     parser.add_argument("--stores", type=int, default=1, help="0 to 3; 0 leaves out the cluster (default: 1)")

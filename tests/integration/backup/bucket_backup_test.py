@@ -272,7 +272,7 @@ class Faults(Commands):
         self.addCleanup(may_continue.set)
 
         def pause(request):
-            if request.method == "PUT" and request.name.endswith(".cluster") and not is_paused.is_set():
+            if request.name.endswith(".cluster") and request.size > 100:  # A tombstone is smaller.
                 is_paused.set()
                 may_continue.wait()
             return "403" if is_paused.is_set() and request.method == "PUT" and "/running/" in request.name else None

@@ -142,6 +142,7 @@ class Request(NamedTuple):
     method: str
     name: str  # Empty for a listing.
     query: dict[str, str]
+    size: int
 
 
 class Stored(NamedTuple):
@@ -266,7 +267,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if ".localhost" in self.headers["host"]:
             path = "/" + self.headers["host"].partition(".")[0] + path
         bucket_name, _, name = unquote(path[1:]).partition("/")
-        request = Request(self.command, name, dict(parse_qsl(query)))
+        request = Request(self.command, name, dict(parse_qsl(query)), len(body))
         fault = bucket.fault(request) if self.headers["user-agent"] == "nokv" else None
         self.close_connection = fault in ("stall", "cut", "lost")
         if fault == "stall":
