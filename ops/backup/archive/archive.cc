@@ -27,9 +27,9 @@ constexpr uint64_t kBucketPartFactor = 8;
 constexpr int kRivalBackupsMax = 100;
 constexpr size_t kRemovalsMax = 4 << 20;  // In one deletion. The next one removes the rest.
 constexpr size_t kRemovalsPerBatch = 1024;
-// Stands in for a list in a bucket, so that its ID stays taken. No list is so short.
+// Stands in for a list in a bucket, so that its ID stays taken.
 constexpr std::string_view kTombstone = "deleted\n";
-constexpr uint32_t kTombstonesKept = 500;
+constexpr uint32_t kTombstonesKept = 100;
 
 std::string_view ExtensionOf(BackupKind kind) {
   return kind == BackupKind::kCluster ? kClusterList : kEmbeddedList;
@@ -56,11 +56,15 @@ ArchiveInfo InfoOfList(uint32_t id, const ArchiveList& list, uint64_t list_bytes
   return info;
 }
 
+std::unique_ptr<Executor> NewRequestThreads(const PartFiles& parts) {
+  if (parts.is_in_bucket()) return NewThreadPool(kParallelRequests);
+  return std::make_unique<ManualExecutor>();
+}
+
 // If the user stops the work, it leaves the rest and returns OK.
 absl::Status RemoveParts(const PartFiles& parts, std::span<const ContentHash> names,
                          Deletions& deletions, Progress& progress) {
-  const std::unique_ptr<Executor> executor =
-      parts.is_in_bucket() ? NewThreadPool(kParallelRequests) : std::make_unique<ManualExecutor>();
+  const std::unique_ptr<Executor> executor = NewRequestThreads(parts);
   for (size_t first = 0; first < names.size(); first += kRemovalsPerBatch) {
     if (!progress.Advance(0).ok()) {
       progress.Say("stopped: the next backup or deletion removes the other unused parts");
@@ -163,11 +167,20 @@ std::string Archive::ListName(uint32_t id) const {
 
 absl::StatusOr<std::vector<uint32_t>> Archive::Ids() const {
   ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, ListSmallFolder(*store_, ""));
-  std::vector<uint32_t> ids;
-  for (const ObjectInfo& object : objects) {
-    if (object.size_bytes == kTombstone.size()) continue;
-    if (const auto id = IdOfList(object.name, ExtensionOf(kind_))) ids.push_back(*id);
+  std::vector<uint32_t> ids(objects.size());
+  const std::unique_ptr<Executor> executor = NewRequestThreads(parts_);
+  BackgroundJob reads(*executor);
+  for (size_t i = 0; i < objects.size(); ++i) {
+    ids[i] = IdOfList(objects[i].name, ExtensionOf(kind_)).value_or(0);
+    if (ids[i] == 0 || objects[i].size_bytes != kTombstone.size()) continue;
+    reads.Submit([this, &id = ids[i]] {  // A truncated list may have this size too.
+      const absl::Status status = ReadList(id).status();
+      if (absl::IsNotFound(status)) id = 0;
+      return absl::IsUnavailable(status) ? status : absl::OkStatus();
+    });
   }
+  RETURN_IF_ERROR(reads.Wait());
+  std::erase(ids, 0U);
   std::sort(ids.begin(), ids.end());
   return ids;
 }
@@ -311,7 +324,8 @@ absl::StatusOr<uint32_t> Archive::StoreList(std::string_view file,
       const std::optional<uint32_t> id = IdOfList(object->name, ExtensionOf(kind_));
       if (!id.has_value()) continue;
       last = std::max(last, *id);
-      if (object->size_bytes == kTombstone.size() && last - *id > kTombstonesKept) {
+      if (object->size_bytes == kTombstone.size() && last - *id > kTombstonesKept &&
+          absl::IsNotFound(ReadList(*id).status())) {
         store_->Delete(object->name).IgnoreError();  // Else the next call removes it.
       }
     }

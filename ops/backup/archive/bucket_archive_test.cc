@@ -181,6 +181,13 @@ TEST_CASE("a reader delays deletions, and old signs and deletions go", "[archive
   CHECK(test.content.objects.begin()->first == "001000.cluster");
 }
 
+TEST_CASE("a truncated list is not taken for a tombstone", "[archive][bucket]") {
+  BucketWithBackup test;
+  test.content.objects["000001.cluster"].bytes.resize(8);
+  const Archive archive = Archive::Open(test.Connect(), Archive::Use::kList).value();
+  CHECK(absl::IsDataLoss(archive.List().value().at(0).status));
+}
+
 TEST_CASE("short scans in turn download each file once", "[archive][bucket]") {
   BucketWithBackup test(2000);
   const auto bucket = test.Connect();

@@ -58,7 +58,7 @@ absl::Status ParseS3Address(std::string_view address, S3Settings& settings) {
   return absl::OkStatus();
 }
 
-// A default file may be absent, or closed to a service.
+// A default file may be absent, or closed to a service that has its credentials in variables.
 absl::StatusOr<std::string> ReadAwsFile(const vfs::FileSystem& files, const Variables& variables,
                                         const char* variable, std::string_view name) {
   std::string path = variables(variable);
@@ -68,6 +68,8 @@ absl::StatusOr<std::string> ReadAwsFile(const vfs::FileSystem& files, const Vari
   }
   absl::StatusOr<std::string> text = vfs::ReadFile(files, path, kAwsFileBytesMax);
   if (text.ok()) return text;
+  const bool is_optional = variables(variable).empty() && !variables("AWS_ACCESS_KEY_ID").empty();
+  if (is_optional && absl::IsPermissionDenied(text.status())) return std::string();
   return PermissionDeniedError("{}\nname a readable file with {}", StdView(text.status().message()),
                                variable);
 }
