@@ -16,7 +16,8 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from backup import MIB, Cluster, cluster_processes, run, scratch
+from backup import MIB, Cluster, run
+from processes import cluster_processes, scratch
 
 
 def stored_seconds(cluster: Cluster) -> float:
