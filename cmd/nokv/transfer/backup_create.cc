@@ -12,6 +12,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <array>
 #include <climits>
 #include <cstdlib>
@@ -66,7 +67,7 @@ CreatedBackup DescribeCreated(const BackupFlags& flags, const Info& info) {
   return created;
 }
 
-// Returns the IDs that --keep deletes. `ids` ascend.
+// Returns the IDs that --keep deletes. The oldest of `ids` comes first.
 std::vector<uint32_t> AllButKept(const BackupFlags& flags, std::vector<uint32_t> ids) {
   ids.resize(flags.keep == 0 || ids.size() < flags.keep ? 0 : ids.size() - flags.keep);
   return ids;
@@ -108,7 +109,10 @@ absl::Status DeleteOldEmbedded(const BackupFlags& flags, uint32_t newest,
 absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archive,
                                 uint64_t cluster_id, backup::Progress& progress,
                                 std::vector<uint32_t>* deleted) {
-  ASSIGN_OR_RETURN(const std::vector<backup::ArchiveInfo> infos, archive.List());
+  ASSIGN_OR_RETURN(std::vector<backup::ArchiveInfo> infos, archive.List());
+  // After --at, a higher ID has older data. The new backup stays last, even if a clock was wrong.
+  std::stable_sort(infos.begin(), infos.end() - (infos.empty() ? 0 : 1),
+                   [](const auto& a, const auto& b) { return a.timestamp < b.timestamp; });
   std::vector<uint32_t> ids;
   for (const backup::ArchiveInfo& info : infos) {
     if (info.status.ok() && info.cluster_id == cluster_id) ids.push_back(info.id);

@@ -51,6 +51,7 @@ std::string BackupTable(const std::vector<backup::ArchiveInfo>& infos) {
   TextTable table({{"ID"}, {"CREATED", Align::kLeft}, {"FILES"}, {"SIZE"}, {"DATA"}, {"CLUSTER"}});
   for (const backup::ArchiveInfo& info : infos) {
     std::vector<std::string> cells = CommonBackupCells(info);
+    if (info.status.ok()) cells[1] = ExpiryText(pd::PhysicalMs(info.timestamp));  // After --at.
     cells.push_back(info.status.ok() ? HumanBytes(info.data_bytes) : "-");
     cells.push_back(info.status.ok() ? fmt::format("{:016x}", info.cluster_id) : "-");
     table.AddRow(std::move(cells));

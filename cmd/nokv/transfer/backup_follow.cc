@@ -7,6 +7,7 @@
 #include "ops/backup/cluster/cluster_feed.h"
 #include "ops/backup/cluster/cluster_users.h"
 #include "ops/backup/rows/background_job.h"
+#include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
@@ -91,6 +92,12 @@ absl::Status FollowCluster(const BackupFlags& flags, absl::Duration period, absl
   backup::ClusterFeed feed(calls, place, hold);
   if (flags.forgets) {
     RETURN_IF_ERROR(feed.Hold(0));
+    ASSIGN_OR_RETURN(const auto status,
+                     calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest()));
+    if (status.has_continuous_backup()) {
+      calls.progress().Say(fmt::format("the continuous backup to {} is still expected",
+                                       pd::PlaceOfFollowHold(status.continuous_backup().name())));
+    }
     PrintLine(flags.json ? JsonText({{"forgotten", place}})
                          : "the cluster expects no continuous backup to " + place);
     return absl::OkStatus();

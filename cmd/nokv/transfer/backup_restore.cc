@@ -204,8 +204,9 @@ class RestoreRun {
     if (!is_partial()) return all;
     ASSIGN_OR_RETURN(result_.keys, selected_.emplace(*all, result_.selection).Prepare(*check));
     if (*result_.keys > 0) return &*selected_;
-    return WithHint(NotFoundError("the backup has no intact key that was asked for"),
-                    "check --prefix, --db and the time; Redis keys need --redis");
+    return WithHint(
+        NotFoundError("the backup has no intact key that was asked for"),
+        "check --prefix (it is no pattern), --db and the time; Redis keys need --redis");
   }
 
   absl::Status Fill(const LoadRows& load) {

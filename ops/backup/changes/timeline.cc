@@ -83,7 +83,12 @@ absl::StatusOr<RestorePlan> Timeline::Plan(uint64_t at_ts, uint32_t backup_id) c
   const auto chain = std::find_if(index_.chains.begin(), index_.chains.end(),
                                   [&](const Chain& c) { return c.complete_ts >= at_ts; });
   const bool has_chain = chain != index_.chains.end();
-  for (auto base = backups_.rbegin(); base != backups_.rend(); ++base) {
+  // A backup of a past moment has the users of its creation. If that is later, it is tried last.
+  std::vector<ArchiveInfo> bases = backups_;
+  std::stable_partition(bases.begin(), bases.end(), [&](const ArchiveInfo& backup) {
+    return backup.created_ms > pd::PhysicalMs(at_ts);
+  });
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (!base->status.ok() || base->timestamp > at_ts) continue;
     if (backup_id != 0 && base->id != backup_id) continue;
     RestorePlan plan{.backup_id = base->id, .changes = {.after_ts = at_ts}};

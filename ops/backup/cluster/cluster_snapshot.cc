@@ -37,18 +37,19 @@ absl::Status LostHoldError() {
 class HeldSnapshot final : public ClusterSnapshot {
  public:
   HeldSnapshot(const ClusterCalls& calls, uint64_t cluster_id, std::unique_ptr<SnapshotHold> hold,
-               std::vector<users::UserRow> user_rows)
+               std::vector<users::UserRow> user_rows, mvcc::Timestamp taken)
       : calls_(calls),
         cluster_id_(cluster_id),
         hold_(std::move(hold)),
         user_rows_(std::move(user_rows)),
+        taken_(taken),
         age_(calls.access().clock) {}
 
   uint64_t cluster_id() const override { return cluster_id_; }
 
   uint64_t timestamp() const override { return hold_->timestamp().bits(); }
 
-  uint64_t time_ms() const override { return hold_->timestamp().millis(); }
+  uint64_t time_ms() const override { return taken_.millis(); }
 
   bool has_users() const override { return !user_rows_.empty(); }
 
@@ -116,6 +117,7 @@ class HeldSnapshot final : public ClusterSnapshot {
   const uint64_t cluster_id_;
   const std::unique_ptr<SnapshotHold> hold_;
   const std::vector<users::UserRow> user_rows_;
+  const mvcc::Timestamp taken_;
   const Stopwatch age_;
 };
 
@@ -133,6 +135,7 @@ absl::StatusOr<std::unique_ptr<ClusterSnapshot>> ClusterSnapshot::Take(const Clu
   ASSIGN_OR_RETURN(std::unique_ptr<SnapshotHold> hold, SnapshotHold::Take(calls, at_ts));
   ASSIGN_OR_RETURN(std::vector<users::UserRow> user_rows, ReadUserRows(calls));
   RETURN_IF_ERROR(CheckIsOpen(calls));
+  mvcc::Timestamp taken = hold->timestamp();
   if (at_ts != 0) {
     // A time inside a restore has a part of its data, and a recovery changes what earlier times
     // had.
@@ -140,12 +143,14 @@ absl::StatusOr<std::unique_ptr<ClusterSnapshot>> ClusterSnapshot::Take(const Clu
     request.set_cluster_id(cluster_id);
     request.set_count(1);
     ASSIGN_OR_RETURN(const pd::v1::TsoResponse now, calls.Call(&pd::PdClient::Tso, request));
+    taken = mvcc::Timestamp(now.first_timestamp());
     if (at_ts < now.history_ts()) {
       return UnreadableTimeError(at_ts, "a restore, an import or a recovery changed the cluster at",
                                  now.history_ts());
     }
   }
-  return std::make_unique<HeldSnapshot>(calls, cluster_id, std::move(hold), std::move(user_rows));
+  return std::make_unique<HeldSnapshot>(calls, cluster_id, std::move(hold), std::move(user_rows),
+                                        taken);
 }
 
 }  // namespace nokv::backup

@@ -31,7 +31,7 @@ class ClusterSnapshot : public RowSource {
 
   virtual uint64_t timestamp() const = 0;
 
-  // PD's time at the timestamp, in Unix milliseconds.
+  // PD's time when the snapshot was taken, in Unix milliseconds.
   virtual uint64_t time_ms() const = 0;
 
   virtual bool has_users() const = 0;

@@ -280,14 +280,20 @@ class CommandTest(Case):
         self.refuses("--gc-lag", *create, "1h")
         self.refuses("choose an earlier time", *create, "2100-01-01T00:00Z")
         segment = max(self.backups.glob("changes/*/*"), key=lambda path: path.stat().st_size)
+        content = segment.read_bytes()
         flip_a_bit(segment)
         self.refuses(f"{segment}: was changed", *restore, "latest")
         self.refuses(f"{segment}: was changed", "verify")
         segment.unlink()
         self.refuses(f"{segment}: is missing", *restore, "latest")
         self.assertFalse(os.path.exists("new") or os.path.exists("nokv-restore-staging"))
+
+        self.succeeds("create", *self.cluster.pd_flags)
         self.assertEqual(int(self.succeeds(*create, at)["timestamp"]), at)
-        self.assertEqual(self.succeeds(*restore, at)["id"], 2)
+        self.assertEqual(self.succeeds(*restore, at)["id"], 3)
+        segment.write_bytes(content)  # Now the users of that time are known again.
+        self.assertEqual(self.succeeds("restore", "--to", "newer", "--at", at)["id"], 1)
+        self.assertEqual(self.succeeds("create", *self.cluster.pd_flags, "--keep", 2)["deleted"], [1, 3])
 
     def test_the_rest_of_a_damaged_backup(self):
         self.start()
