@@ -83,8 +83,9 @@ func ttlMillis(given []TTL) (uint64, error) {
 	if len(given) == 0 {
 		return 0, nil
 	}
-	if len(given) > 1 || given[0] <= 0 {
-		return 0, newError(ErrInvalidArgument, "a key can have one time to live, above 0")
+	if len(given) > 1 || given[0] < TTL(time.Millisecond) { // A bare 60 compiles, as 60 ns.
+		return 0, newError(ErrInvalidArgument,
+			"a key can have one time to live, of at least 1 ms, such as nokv.TTL(time.Minute)")
 	}
 	return uint64(time.Duration(given[0]-1).Milliseconds() + 1), nil
 }

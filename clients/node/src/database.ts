@@ -1,4 +1,5 @@
 import * as grpc from "@grpc/grpc-js";
+import { createSecureContext } from "node:tls";
 import { Cluster } from "./cluster.js";
 import { invalid, is, unavailable } from "./errors.js";
 import type { Credentials } from "./link.js";
@@ -7,7 +8,16 @@ import { Reader, Snapshot, type Scan } from "./reads.js";
 import { Attempts, Session } from "./session.js";
 import { Transaction } from "./transaction.js";
 import { int64 } from "./tuples.js";
-import { bytesOf, raw, spanOf, spanToDelete, ttlOf, versionAt, wire } from "./values.js";
+import {
+  bytesOf,
+  checkOptions,
+  raw,
+  spanOf,
+  spanToDelete,
+  ttlOf,
+  versionAt,
+  wire,
+} from "./values.js";
 import type {
   CallOptions,
   Commit,
@@ -51,6 +61,7 @@ export interface WatchOptions extends CallOptions {
 
 /** Connects to one or more stores, "HOST:PORT,...", and finds the others. */
 export async function connect(addresses: string, options: ConnectOptions = {}): Promise<Database> {
+  checkOptions(options, ["tls", "user", "password", "timeoutMs", "connectTimeoutMs", "discover"]);
   const { timeoutMs = 30_000, connectTimeoutMs = 5000, discover = true } = options;
   const cluster = new Cluster(addresses, credentialsOf(options), discover);
   try {
@@ -72,11 +83,13 @@ function credentialsOf({ tls, user, password = "" }: ConnectOptions): Credential
   const headers = new grpc.Metadata();
   if (user)
     headers.set("authorization", "Basic " + bytesOf(`${user}:${password}`).toString("base64"));
-  if (!tls) return { headers, channel: grpc.credentials.createInsecure() };
-  const pems = [tls.ca, tls.key, tls.cert].map((pem) => (pem ? bytesOf(pem) : null));
+  if (!tls) return { headers };
+  checkOptions(tls, ["ca", "cert", "key"]);
+  if (!tls.cert !== !tls.key) throw invalid("tls needs both cert and key, or neither");
+  const pems = [tls.ca, tls.key, tls.cert].map((pem) => (pem ? bytesOf(pem) : undefined));
   if (pems.some((pem) => pem && !pem.includes("-----BEGIN")))
     throw invalid("tls needs the contents of PEM files, not their names");
-  return { headers, channel: grpc.credentials.createSsl(pems[0], pems[1], pems[2]) };
+  return { headers, tls: createSecureContext({ ca: pems[0], key: pems[1], cert: pems[2] }) };
 }
 
 /** A cluster. It keeps the process alive until `close`. */
@@ -157,6 +170,7 @@ export class Database extends Reader {
 
   /** Waits for a lock, by default forever. Others can take it `ttlMs` after this process stops. */
   async lock(name: Key, options: CallOptions & TtlOptions = {}): Promise<Lock> {
+    checkOptions(options);
     const { ttlMs = 15_000, timeoutMs = Infinity, signal } = options;
     return Lock.acquire(
       this.session.with({ signal }).but({ prefix: this.key(name) }),

@@ -1,6 +1,8 @@
 // One connection to one address, with its shared stream. A link that has ended is never reused.
 import { create, fromBinary, toBinary, type DescMethod, type Message } from "@bufbuild/protobuf";
 import * as grpc from "@grpc/grpc-js";
+import { isIP } from "node:net";
+import { checkServerIdentity, type SecureContext } from "node:tls";
 import { NokvError, unavailable, type ErrorCode } from "./errors.js";
 import * as pb from "./txn_pb.js";
 import { view } from "./values.js";
@@ -41,7 +43,7 @@ const BY_CODE: Record<string, ErrorCode> = {
 export type Done = (result: Message | NokvError | undefined) => void;
 
 export interface Credentials {
-  channel: grpc.ChannelCredentials;
+  tls?: SecureContext;
   headers: grpc.Metadata;
 }
 
@@ -79,6 +81,17 @@ function codec<T extends Message>(method: DescMethod) {
   return [`/${method.parent.typeName}/${method.name}`, view, decode] as const;
 }
 
+function clientOf(address: string, { tls }: Credentials): grpc.Client {
+  if (!tls) return new grpc.Client(address, grpc.credentials.createInsecure(), OPTIONS);
+  const host = address.replace(/^\[|\]?:\d+$/g, "");
+  const channel = grpc.credentials.createFromSecureContext(tls, {
+    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+  });
+  // grpc-js always sends a server name, and newer Node.js refuses an IP address there.
+  const name = isIP(host) ? "nokv.invalid" : host;
+  return new grpc.Client(address, channel, { ...OPTIONS, "grpc.ssl_target_name_override": name });
+}
+
 export class Link {
   isReady = false;
   failure?: NokvError;
@@ -99,7 +112,7 @@ export class Link {
     credentials: Credentials,
     directory: Directory,
   ) {
-    this.#client = new grpc.Client(address, credentials.channel, OPTIONS);
+    this.#client = clientOf(address, credentials);
     this.#headers = credentials.headers;
     this.open(METHODS.getCluster, create(pb.GetClusterRequestSchema), ATTEMPT_MS).ask(
       (result = unavailable("no answer")) => {

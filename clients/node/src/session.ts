@@ -5,7 +5,8 @@ import type { Cluster } from "./cluster.js";
 import { is, NokvError, unavailable } from "./errors.js";
 import { ATTEMPT_MS, CALL_BYTES_MAX, METHODS, type Call, type Done, type Link } from "./link.js";
 import type * as pb from "./txn_pb.js";
-import { expiry, view, wire, type CallOptions, type Entry, type RawKey } from "./values.js";
+import { checkOptions, expiry, view, wire } from "./values.js";
+import type { CallOptions, Entry, RawKey } from "./values.js";
 
 const TURN_MS = 10_000; // A repeated call for a turn loses its place in the queue.
 const BYTES_PER_MS = 1024;
@@ -36,6 +37,7 @@ export class Session {
 
   with(options?: CallOptions): Session {
     if (!options) return this;
+    checkOptions(options);
     if (options.signal) setMaxListeners(0, options.signal); // Many calls may share it.
     return this.but({
       timeoutMs: options.timeoutMs ?? this.timeoutMs,

@@ -1,7 +1,7 @@
 // Transactions: buffered writes, recorded reads, and the loop that repeats them.
 import { create } from "@bufbuild/protobuf";
 import { randomInt } from "node:crypto";
-import { is, NokvError } from "./errors.js";
+import { invalid, is, NokvError } from "./errors.js";
 import { Reader, Snapshot, type Scan } from "./reads.js";
 import { Attempts, type Session } from "./session.js";
 import * as pb from "./txn_pb.js";
@@ -20,7 +20,8 @@ export class Transaction extends Reader {
   readonly #writes = new Map<RawKey, { kind: pb.MutationKind; value?: Buffer; ttlMs?: bigint }>();
   readonly #cleared: Span[] = []; // The writes apply after these.
   readonly #reads = new Map<RawKey, boolean>(); // True if the value expires.
-  readonly #scans: { requested: Span; seen: Span }[] = [];
+  readonly #scans: { requested: Span; seen: Span; rows: AsyncGenerator<Entry, void> }[] = [];
+  #runningReads = 0;
   #isOver = false;
 
   /** @internal Checks of locks that have not succeeded. */
@@ -78,6 +79,7 @@ export class Transaction extends Reader {
       } finally {
         tx.#isOver = true;
         turn.close();
+        for (const { rows } of tx.#scans) void rows.return(); // Else their streams stay open.
       }
     }
   }
@@ -96,7 +98,7 @@ export class Transaction extends Reader {
       this.#writes.has(key) || this.#cleared.some((span) => contains(span, key));
     const known = new Map(keys.filter(isOwn).map((key) => [key, this.#own(key)]));
     const others = keys.filter((key) => !known.has(key));
-    for (const [i, entry] of (await this.#snapshot.read(session, others)).entries()) {
+    for (const [i, entry] of (await this.#track(this.#snapshot.read(session, others))).entries()) {
       known.set(others[i], entry);
       if (this.#isSerializable) this.#reads.set(others[i], entry?.expiresAt !== undefined);
     }
@@ -110,13 +112,18 @@ export class Transaction extends Reader {
     let left = scan.limit;
     if (!left || start >= end) return;
     const seen = reverse ? { start: end, end } : { start, end: start };
-    this.#scans.push({ requested: scan, seen });
-    for await (const row of this.#merge(session, scan)) {
-      if (reverse) seen.start = session.prefix + raw(row.key);
-      else seen.end = session.prefix + raw(row.key) + "\0";
-      yield row;
-      this.#checkOpen();
-      if (!--left) return;
+    const rows = this.#merge(session, scan);
+    this.#scans.push({ requested: scan, seen, rows });
+    try {
+      for (let row; (row = (await this.#track(rows.next())).value);) {
+        if (reverse) seen.start = session.prefix + raw(row.key);
+        else seen.end = session.prefix + raw(row.key) + "\0";
+        yield row;
+        this.#checkOpen();
+        if (!--left) return;
+      }
+    } finally {
+      await rows.return();
     }
     Object.assign(seen, { start, end });
   }
@@ -135,6 +142,11 @@ export class Transaction extends Reader {
       if (!written.has(key) && !cleared.some((span) => contains(span, key))) yield row;
     }
     yield* own.slice(next);
+  }
+
+  #track<T>(read: Promise<T>): Promise<T> {
+    this.#runningReads++;
+    return read.finally(() => this.#runningReads--);
   }
 
   #checkOpen(): void {
@@ -160,6 +172,9 @@ export class Transaction extends Reader {
     if (!mutations.length) return this.#snapshot.version;
     if (this.openChecks)
       throw new NokvError("LOCK_LOST", "the check of a lock has failed, or was not awaited");
+    // The writes that follow such a read would be missing from the commit.
+    if (this.#runningReads)
+      throw invalid("the function has returned during a read; is an await missing?");
     const reads = {
       // A written key is checked anyway, except for its expiry. Naming it costs a second phase.
       keys: [...this.#reads]

@@ -56,6 +56,8 @@ export interface Span {
 
 export const END = "\xff"; // Above all keys.
 const COUNTER_BITS = 18n; // A version has Unix milliseconds above these bits.
+const CALL_OPTIONS =
+  "timeoutMs signal ttlMs limit reverse serializable after progress previous".split(" ");
 
 export const view = (bytes: Uint8Array) =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -106,7 +108,21 @@ function successor(prefix: RawKey): RawKey {
   return last < 0 ? END : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
-export function ttlOf({ ttlMs }: TtlOptions = {}): bigint {
+/** Plain JavaScript would ignore a mistake such as `{ ttl: 60 }`. */
+export function checkOptions(options: object, names = CALL_OPTIONS): void {
+  if (typeof options !== "object")
+    throw new TypeError(`options must be an object, not ${typeof options}`);
+  for (const [name, value] of Object.entries(options)) {
+    if (!names.includes(name))
+      throw new TypeError(`there is no option ${name}; the options are ${names.join(", ")}`);
+    if (name.endsWith("Ms") && value !== undefined && value !== Number(value))
+      throw new TypeError(`${name} must be a number, not the ${typeof value} ${value}`);
+  }
+}
+
+export function ttlOf(options: TtlOptions = {}): bigint {
+  checkOptions(options);
+  const { ttlMs } = options;
   if (ttlMs === undefined) return 0n;
   if (ttlMs > 0 && ttlMs <= Number.MAX_SAFE_INTEGER) return BigInt(Math.ceil(ttlMs));
   throw invalid(`a time to live must be above 0, not ${ttlMs}`);

@@ -28,7 +28,7 @@ class Cluster:
     has_dialed = False  # Since the last fork.
 
     def __init__(self, addresses: str, credentials: Credentials, discover: bool) -> None:
-        self._seeds = [address.strip() for address in addresses.split(",")]
+        self._seeds = [address.strip() for address in str(addresses).split(",")]
         if not all(re.fullmatch(r"[^/\s]+:\d+", address) for address in self._seeds):
             raise InvalidArgument(f"the address {addresses!r} must be HOST:PORT,...")
         self._credentials, self._discovers = credentials, discover

@@ -73,12 +73,17 @@ class Tls:
 
 class Credentials:
     def __init__(self, tls: Tls | None, user: str, password: str) -> None:
+        if tls and not isinstance(tls, Tls):
+            raise TypeError(f"tls must be nokv.Tls(ca=...), not {type(tls).__name__}")
         if (user or password) and not (user and tls):
             raise InvalidArgument("a password needs a user and TLS; pass tls=nokv.Tls(ca=...)")
         if tls and bool(tls.cert) != bool(tls.key):
             raise InvalidArgument("Tls needs both cert and key, or neither")
         files = (tls.ca, tls.key, tls.cert) if tls else ()
         self.pems = [Path(file).read_bytes() if file else None for file in files]
+        for file, pem in zip(files, self.pems):
+            if pem is not None and b"-----BEGIN" not in pem:
+                raise InvalidArgument(f"{file} is not a PEM file")
         secret = base64.b64encode(f"{user}:{password}".encode()).decode()
         self.headers = [("authorization", "Basic " + secret)] if user else []
 

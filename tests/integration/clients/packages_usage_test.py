@@ -154,6 +154,15 @@ class Secured(packages.Case):
             agent.expect("UNAUTHENTICATED: *password*", "connect", address=store, ca=user.ca, user="ann",
                          password="wrong", timeout=60_000)
 
+    def test_the_traps_of_each_language(self):
+        cluster = self.enter(SecuredCluster(cluster_case.PROGRAMS, self.enter(redis_server.scratch()), stores=1)).start()
+        store, ca = cluster.addresses[1], cluster.node.ca
+        packages.run("node", packages.HERE / "agents/traps.js", store, ca, cluster.node.cert, cluster.node.key)
+        self.enter(Agent("go")).connect(store, ca=ca).expect("INVALID_ARGUMENT: *1 ms*", "barettl")
+        python = self.enter(Agent("python"))
+        is_refused(python, "INVALID_ARGUMENT: .*PEM", address=store, ca=__file__)
+        is_refused(python, "INVALID_ARGUMENT: .*HOST:PORT", address=[store])
+
 
 if __name__ == "__main__":
     packages.main(__doc__)

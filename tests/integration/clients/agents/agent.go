@@ -170,6 +170,8 @@ func (c command) change(ctx context.Context) any {
 		return "ok"
 	case "put":
 		return ok(db.Put(ctx, c.Key, c.value(), c.ttl()...))
+	case "barettl":
+		return ok(db.Put(ctx, "a", nil, 60))
 	case "delete":
 		return ok(db.Delete(ctx, c.Key))
 	case "clear":
