@@ -1,5 +1,6 @@
 """Watches at their largest sizes, on three stores with TLS and users. Prints the stores' CPU and memory for each
 phase, and checks no time. Without NOKV_TEST_SCALE=long, all sizes are a twentieth.
+The full sizes need two free CPUs.
 
 usage: run watch_sizes_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
