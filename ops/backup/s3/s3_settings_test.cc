@@ -13,14 +13,14 @@ namespace {
 absl::StatusOr<S3Settings> SettingsFor(std::string_view address,
                                        std::map<std::string, std::string> variables = {}) {
   vfs::MemFileSystem files;
-  variables.emplace("HOME", "/home");
-  REQUIRE_OK(vfs::CreateDirectories(files, "/home/.aws"));
+  variables.emplace("HOME", "/user");
+  REQUIRE_OK(vfs::CreateDirectories(files, "/user/.aws"));
   REQUIRE_OK(vfs::ReplaceFile(
-      files, "/home/.aws/credentials",
+      files, "/user/.aws/credentials",
       "[default]\r\naws_access_key_id = id\r\naws_secret_access_key=hidden=\r\n"
       "[own]\n# a = b\naws_access_key_id=id2\naws_secret_access_key=s\naws_session_token=t"));
   REQUIRE_OK(vfs::ReplaceFile(
-      files, "/home/.aws/config",
+      files, "/user/.aws/config",
       "[profile own]\ns3 =\n  addressing_style = virtual\nregion = far\nservices = x\n"
       "[services x]\ns3 =\n  endpoint_url = http://localhost:1\nsts =\n  endpoint_url = no"));
   return LoadS3Settings(

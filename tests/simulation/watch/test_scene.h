@@ -53,10 +53,10 @@ class Scene {
   }
 
   static Mutations Puts(const std::vector<std::string>& keys, size_t value_bytes = 300) {
-    Mutations puts;
+    Mutations writes;
     for (const auto& key : keys)
-      puts.push_back({.key = key, .value = std::string(value_bytes, 'v')});
-    return puts;
+      writes.push_back({.key = key, .value = std::string(value_bytes, 'v')});
+    return writes;
   }
 
   // The result becomes the commit timestamp.
