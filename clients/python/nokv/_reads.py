@@ -6,6 +6,7 @@ from contextlib import closing
 from . import txn_pb2 as pb
 from ._errors import InvalidArgument, TooLarge
 from ._session import Session, Stream
+from ._slots import Items
 from ._values import Duration, Entry, Key, Range, key_bytes, range_of, ttl_ms
 
 BATCH_KEYS_MAX = 4096
@@ -42,7 +43,7 @@ class Reader:
         if limit is not None and limit < 0:
             raise InvalidArgument(f"the limit {limit} is negative")
         span = range_of(self._session.prefix, prefix, start, end)
-        return self._scan(span, ALL if limit is None else limit, reverse)
+        return Items(self._scan(span, ALL if limit is None else limit, reverse))
 
     def _key(self, key: Key) -> bytes:
         return self._session.prefix + key_bytes(key)

@@ -133,7 +133,7 @@ class Attempts:
     def __init__(self, session: Session) -> None:
         self._session, self._began = session, time.monotonic()
         self._deadline = min(session.deadline, self._began + session.timeout)
-        self._cause = ""
+        self._cause = "" if self._began < self._deadline else "earlier work has used up the time"
         self.avoid: Link | None = None
 
     async def pick(self, key: bytes) -> Link:

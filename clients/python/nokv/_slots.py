@@ -7,8 +7,10 @@ suspending, so `block` can run these coroutines without an event loop.
 import asyncio
 import contextlib
 import queue
-from collections.abc import Awaitable, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Iterable
 from typing import Any, TypeVar, Union, cast
+
+from ._errors import Closed
 
 T = TypeVar("T")
 
@@ -70,6 +72,28 @@ def deliver(results: Iterable[tuple[Slot, object]]) -> None:
 def _fill_all(batch: list[tuple[Slot, object]]) -> None:
     for slot, result in batch:
         slot.fill(result)
+
+
+class Items(AsyncGenerator[T, None]):
+    """A scan or a watch. After a cancelled step, a plain generator would seem to be complete."""
+
+    def __init__(self, items: AsyncGenerator[T, None]) -> None:
+        self._items, self._is_cancelled = items, False
+
+    async def asend(self, value: None) -> T:
+        if self._is_cancelled:
+            raise Closed("a cancelled wait has ended the scan or watch; start another")
+        try:
+            return await self._items.asend(value)
+        except asyncio.CancelledError:
+            self._is_cancelled = True
+            raise
+
+    def athrow(self, *error: Any) -> Any:
+        return self._items.athrow(*error)
+
+    def aclose(self) -> Any:
+        return self._items.aclose()
 
 
 def block(work: Awaitable[T]) -> T:

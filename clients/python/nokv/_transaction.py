@@ -209,7 +209,10 @@ async def run(session: Session, body: Callable[[Transaction], Awaitable[T]],
         with contextlib.closing(Turn(wanted)) as turn:
             tx._snapshot.version = await turn.take(session)
             try:
-                result = await body(tx)
+                work = body(tx)
+                if not isinstance(work, Awaitable):
+                    raise TypeError("with nokv.aio, a transaction's function must be async")
+                result = await work
             finally:
                 tx._is_over = True
             try:

@@ -88,6 +88,8 @@ def range_to_delete(base: bytes, prefix: Key, start: Key, end: Key) -> Range:
 
 
 def seconds(duration: Duration) -> float:
+    if not isinstance(duration, (int, float, timedelta)):
+        raise TypeError(f"a duration must be seconds, math.inf or a timedelta, not {duration!r}")
     return duration.total_seconds() if isinstance(duration, timedelta) else duration
 
 

@@ -20,7 +20,7 @@ from ._link import Credentials, Tls
 from ._lock import Lock
 from ._reads import ALL, Reader, Rows, Snapshot
 from ._session import Attempts, Session
-from ._slots import LoopSlot
+from ._slots import Items, LoopSlot
 from ._transaction import Transaction, run
 from ._values import (Duration, Entry, Key, Range, Value, key_bytes, range_of, range_to_delete,
                       seconds, ttl_ms, value_bytes, version_at)
@@ -117,8 +117,8 @@ class Database(Reader):
         With `progress`, commits without changes tell about once a second how far the watch is.
         """
         span = range_of(self._session.prefix, prefix, start, end)
-        return follow(self._session.limited(seconds(timeout)), span, await self._version(after),
-                      progress=progress, previous=previous)
+        session, after = self._session.limited(seconds(timeout)), await self._version(after)
+        return Items(follow(session, span, after, progress=progress, previous=previous))
 
     def lock(self, name: Key, *, ttl: Duration = 15, timeout: Duration = math.inf) -> Lock:
         """Returns a lock for `async with`. Others can take it `ttl` after this process stops."""

@@ -62,6 +62,12 @@ class Plain(packages.Case):
 
         self.for_all(check, self.agents())
 
+    def test_a_cancelled_watch_of_asyncio_does_not_seem_complete(self):
+        agent = self.enter(Agent("asyncio")).connect(self.store)
+        agent.expect("ok", "watch", prefix="idle")
+        agent.expect("OTHER: *", "next", cancel=100)
+        agent.expect("CLOSED: *cancelled*", "next")
+
     def test_5000_concurrent_calls(self):
         for agent in self.agents():
             agent.connect(self.store).expect("ok", "burst", count=5000)
