@@ -1,6 +1,7 @@
 // Follows the settings in a cluster, with a watch and with a mirror.
+#include "percolator/client/grpc/connection.h"
+
 #include <iostream>
-#include <nokv/client.h>
 #include <string>
 
 absl::Status Run(const std::string& pd_address) {
