@@ -24,13 +24,21 @@ from processes import cluster_processes, scratch
 from rdb_file import write_rdb
 
 
+def heap_kib(parent: int) -> int:
+    """Returns the memory of a child without its mapped files, which the kernel can take back."""
+    with contextlib.suppress(OSError, IndexError):
+        child = pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text().split()[0]
+        return int(pathlib.Path(f"/proc/{child}/status").read_text().split("RssAnon:")[1].split()[0])
+    return 0
+
+
 class Comparison:
     def __init__(self, options: argparse.Namespace, folder: str, bucket: FakeS3) -> None:
         self.options, self.folder, self.bucket = options, folder, bucket
         self.nokv = os.path.join(options.bin, "nokv")
         # A child's peak memory includes its parent's. So a process that stays small starts the commands.
         self.starter = ProcessPoolExecutor(1)
-        self.starter.submit(os.sync).result()
+        self.starter_pid, self.heap_kib = self.starter.submit(os.getpid).result(), 0
         pathlib.Path(folder, "key").write_text(os.urandom(32).hex())
         self.places = {"bucket": [bucket.url("b"), "--key-file", f"{folder}/key"]}
         if not options.only_bucket:
@@ -38,18 +46,24 @@ class Comparison:
 
     def backup(self, place: str, *words: str) -> Run:
         os.sync()
-        return self.starter.submit(run, [self.nokv, "backup", *words, "--backups", *self.places[place]]).result()
+        command = self.starter.submit(run, [self.nokv, "backup", *words, "--backups", *self.places[place]])
+        while place == "bucket" and not command.done():
+            self.heap_kib = max(self.heap_kib, heap_kib(self.starter_pid))
+            time.sleep(0.05)
+        return command.result()
 
     def turns(self, work: str) -> Iterator[tuple[str, list[Run]]]:
         """Yields each place with the list for its runs, and then prints a row."""
         runs: dict[str, list[Run]] = {place: [] for place in self.places}
+        self.heap_kib = 0
         for _ in range(self.options.runs):
             yield from runs.items()
         times = [sorted(one.seconds for one in some) for some in runs.values()]
         cells = [f"{statistics.median(some):.2f} ({some[0]:.2f}..{some[-1]:.2f})" for some in times]
         share = f"{100 * statistics.median(times[-1]) / statistics.median(times[0]):.0f} %"
         cells += [share] if len(times) > 1 else ["", ""]
-        print(f"| {work} | {max(one.peak_bytes for one in runs['bucket']) // MIB} | {' | '.join(cells)} |", flush=True)
+        memory = f"{self.heap_kib >> 10}; {max(one.peak_bytes for one in runs['bucket']) // MIB}"
+        print(f"| {work} | {memory} | {' | '.join(cells)} |", flush=True)
 
     def create(self, work: str, *source: str) -> None:
         for place, runs in self.turns(work):
@@ -91,7 +105,7 @@ class Comparison:
         data = f"{self.folder}/data"
         self.fill(data)
         print(f"The database has {sum(file.stat().st_size for file in os.scandir(data)) // MIB:,} MiB.\n")
-        print("| work | bucket: peak MiB | bucket: seconds | directory: seconds | share of the rate |\n"
+        print("| work | bucket: heap; all MiB | bucket: seconds | directory: seconds | share of the rate |\n"
               "|---|---:|---:|---:|---:|")
         self.create("backup of an embedded database", "--workdir", data)
         shutil.rmtree(data)
