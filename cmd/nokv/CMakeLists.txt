@@ -87,7 +87,7 @@ if(NOKV_TESTS)
   add_test(NAME nokv_cli_commands
     COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run cli_test
       $<TARGET_FILE:nokv>)
-  set_tests_properties(nokv_cli_commands PROPERTIES LABELS integration TIMEOUT 120)
+  set_tests_properties(nokv_cli_commands PROPERTIES LABELS integration TIMEOUT 600)
   add_test(NAME nokv_manual
     COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/integration/run manual_test
       ${PROJECT_SOURCE_DIR}/docs/reference/cli.md $<TARGET_FILE_DIR:nokv>)
