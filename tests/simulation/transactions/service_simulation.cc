@@ -60,8 +60,9 @@ ServiceSimulationResult SimulateService(const TransactionSimulationOptions& opti
   run.world().queue.RunFor(kCopyInterval);
 
   transactions::CallRules rules{.counter_bits = mvcc::Timestamp::kCounterBits};
-  if (!setting.harm.pd && !setting.harm.clocks && setting.cluster.pds == 1)
-    rules.ttl_error_ms = 100;
+  // After a restart, PD's time jumps ahead by up to 3 s and then stands still.
+  const bool may_kill_pd = setting.harm.pd || setting.harm.copies || setting.harm.orders;
+  if (!may_kill_pd && !setting.harm.clocks && setting.cluster.pds == 1) rules.ttl_error_ms = 100;
   record.coverage["calls"] = record.calls.size();
   record.coverage["splits"] = run.cluster().splits();
   record.coverage["merges"] = run.cluster().merges();
