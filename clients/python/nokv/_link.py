@@ -24,6 +24,8 @@ SILENCE_SECONDS = 2.5
 CALL_BYTES_MAX = 60 << 10
 BATCH_BYTES = 128 << 10  # One more call still fits into a message.
 BATCH_CALLS_MAX = 1024
+# Once in a batch, because a store counts each repeat of this field as a call.
+WANTS_LEADERS = pb.MultiplexRequest(wants_leaders=True).SerializeToString()
 END_OF_STREAM = object()
 OPTIONS = [("grpc.max_receive_message_length", 32 << 20), ("grpc.use_local_subchannel_pool", 1),
            ("grpc.enable_http_proxy", 0), ("grpc.enable_retries", 0),
@@ -138,7 +140,7 @@ class Link:
 
     def share(self, name: str, request: Any, seconds: float, slot: Slot) -> Callable[[], object]:
         """Sends a call in the shared stream. Returns a function that forgets the call."""
-        number, message = next(self._ids), pb.MultiplexRequest(wants_leaders=True)
+        number, message = next(self._ids), pb.MultiplexRequest()
         message.calls.add(id=number, timeout_ms=math.ceil(seconds * 1000), **{name: request})
         self._waiting[number] = slot
         self._unsent.put(message.SerializeToString())
@@ -183,7 +185,7 @@ class Link:
             while size < BATCH_BYTES and len(batch) < BATCH_CALLS_MAX and not self._unsent.empty():
                 batch.append(self._unsent.get())
                 size += len(batch[-1])
-            yield b"".join(batch)
+            yield b"".join(batch) + WANTS_LEADERS
 
     def _results(self, response: pb.MultiplexResponse) -> Iterator[tuple[Slot, object]]:
         for reply in response.replies:

@@ -73,6 +73,16 @@ class Plain(packages.Case):
             agent.connect(self.store).expect("ok", "burst", count=5000)
             agent.end()
 
+    def test_python_sends_a_full_batch(self):
+        """The sending thread gets no time until more calls wait than a message can have."""
+        packages.run(packages.PYTHON, "-c", f"""if True:
+            import asyncio, sys, nokv.aio
+            async def main():
+                async with await nokv.aio.connect({self.store!r}, timeout=300, connect_timeout=60) as db:
+                    sys.setswitchinterval(5)
+                    assert not any(await asyncio.gather(*(db.get("absent") for _ in range(1500))))
+            asyncio.run(main())""")
+
     def test_a_scan_needs_bounded_memory(self):
         writer = self.enter(Agent("go")).connect(self.store, prefix="rows/")
         for part in range(ROWS // 10_000):
