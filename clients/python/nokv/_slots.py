@@ -6,7 +6,7 @@ suspending, so `block` can run these coroutines without an event loop.
 
 import asyncio
 import contextlib
-import queue
+import threading
 from collections.abc import AsyncGenerator, Awaitable, Iterable
 from typing import Any, TypeVar, Union, cast
 
@@ -16,22 +16,26 @@ T = TypeVar("T")
 
 
 class ThreadSlot:
-    """Takes one result to a waiting thread."""
+    """Takes one result to a waiting thread.
+
+    It can't use SimpleQueue: in Python 3.11, `get` never returns if its timeout ends too early.
+    """
 
     loop = None
 
     def __init__(self) -> None:
-        self._results: queue.SimpleQueue[object] = queue.SimpleQueue()
+        self._result: object = None
+        self._empty = threading.Lock()
+        self._empty.acquire()
 
     def fill(self, result: object) -> None:
-        self._results.put(result)
+        self._result = result
+        self._empty.release()
 
     async def wait(self, seconds: float) -> Any:
         """Returns the result, or None after the time."""
-        try:
-            return self._results.get(timeout=max(seconds, 0))
-        except queue.Empty:
-            return None
+        self._empty.acquire(timeout=max(seconds, 0))
+        return self._result
 
 
 class LoopSlot:

@@ -34,6 +34,13 @@ def is_refused(agent, pattern, **options):
     assert re.match(pattern, answer), answer
 
 
+class Waiting(packages.Case):
+    def test_python_ends_a_wait_whose_time_is_over_before_it_blocks(self):
+        code = "from nokv._slots import *\nfor n in range(50_000): block(ThreadSlot().wait(1e-9))"
+        subprocess.run([packages.PYTHON, "-c", code], env=packages.environment(packages.FOLDER), check=True,
+                       timeout=packages.ANSWER_SECONDS)
+
+
 class Plain(packages.Case):
     @classmethod
     def setUpClass(cls):
