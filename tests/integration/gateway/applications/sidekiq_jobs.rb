@@ -49,7 +49,7 @@ def add
     end
     begin
       number % 4 == 1 ? Job.perform_in(1, number) : Job.perform_async(number)
-    rescue Redis::BaseError => e
+    rescue Redis::BaseError, SystemCallError => e # redis-rb passes on a reset that comes while it connects.
       warn "job #{number}: #{e.message}"
       sleep 0.1
       next
