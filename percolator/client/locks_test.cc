@@ -94,6 +94,29 @@ TEST_CASE("a lock with another transaction's start and hash decides nothing abou
   REQUIRE(f.All(f.Now()) == "123");
 }
 
+TEST_CASE("locks that name each other as their primary stop no reader, and expire",
+          "[client][txn]") {
+  Wide f;
+  f.Put("m", "old");
+  kv::v1::Command command;
+  kv::v1::PrewriteRequest& prewrite = *command.mutable_prewrite();
+  f.DieAt([&prewrite](const kv::v1::Command& sent) {
+    if (sent.has_prewrite()) prewrite = sent.prewrite();
+    return sent.has_prewrite();
+  });
+  prewrite.set_start_ts(f.Now().bits());
+  for (const bool is_first : {true, false}) {
+    prewrite.mutable_mutations(0)->set_key(is_first ? "m" : "z");
+    prewrite.set_primary_key(is_first ? "z" : "m");
+    REQUIRE(f.world.data.Serve(command, {}).prewrite().has_done());
+  }
+  REQUIRE(f.Get("m") == "old");
+  REQUIRE(f.world.data.Locked().size() == 2);
+  f.world.time.RunFor(absl::Seconds(5));
+  for (const char* key : {"m", "z"}) f.Put(key, "new");
+  REQUIRE(f.world.data.Locked().empty());
+}
+
 TEST_CASE("a client that dies while it locks leaves nothing behind", "[client][txn]") {
   Wide f;
   int prewrites = 0;

@@ -67,6 +67,9 @@ absl::StatusOr<StatusAnswer> EvaluateStatus(const Snapshot& snapshot,
   if (lock.has_value() && lock->start == transaction.start) {
     if (has_hash && !lock->IsOf(transaction)) return EndForOther(snapshot, question, *lock);
     if (lock->primary != question.primary && !Injected(Fault::kSecondaryLockPushed)) {
+      // The caller has met an expired lock that names this key. Locks that name each other would
+      // otherwise stay, and stop garbage collection in the whole cluster.
+      if (has_hash && question.rolls_back_missing) return EndForOther(snapshot, question, *lock);
       return InvalidArgumentError(
           "key {} is not the primary key of transaction {}; its primary key is {}",
           ShowKey(question.primary), transaction.start.bits(), ShowKey(lock->primary));

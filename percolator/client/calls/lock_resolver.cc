@@ -6,8 +6,6 @@
 #include "percolator/client/cause.h"
 #include "percolator/mvcc/reader.h"
 
-#include <absl/strings/match.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -103,26 +101,17 @@ void LockResolver::Settle(const MetLock& lock, const SettleRequest& request,
   if (lock.is_hidden) {
     return AskStore(lock, request.reader, request.is_of_many_keys, deadline_nanos, std::move(done));
   }
-  statuses_.Ask(
-      lock, request.reader, deadline_nanos,
-      [this, lock, request, deadline_nanos,
-       done = std::move(done)](const absl::StatusOr<OtherStatus>& status) {
-        // Only a writer that breaks the protocol leaves such a lock. It can't be pushed,
-        // and would stop all watches of its key for ever. The refusal has no code.
-        const bool lacks_primary =
-            absl::StrContains(status.status().message(), "is not the primary key of transaction") &&
-            absl::IsInvalidArgument(status.status());
-        if (lacks_primary && request.reader.is_issued()) {
-          return done(SettledLock{.min_commit = mvcc::Timestamp(request.reader.bits() + 1)});
-        }
-        if (!status.ok()) return done(status.status());
-        if (!status->is_final()) return done(SettledLock{.min_commit = status->commit});
-        Resolve(lock, *status, request.is_of_many_keys, deadline_nanos,
-                [done](const absl::StatusOr<Wait>& wait) {
-                  if (!wait.ok()) return done(wait.status());
-                  done(SettledLock{.is_gone = *wait == Wait::kNone});
+  statuses_.Ask(lock, request.reader, deadline_nanos,
+                [this, lock, request, deadline_nanos,
+                 done = std::move(done)](const absl::StatusOr<OtherStatus>& status) {
+                  if (!status.ok()) return done(status.status());
+                  if (!status->is_final()) return done(SettledLock{.min_commit = status->commit});
+                  Resolve(lock, *status, request.is_of_many_keys, deadline_nanos,
+                          [done](const absl::StatusOr<Wait>& wait) {
+                            if (!wait.ok()) return done(wait.status());
+                            done(SettledLock{.is_gone = *wait == Wait::kNone});
+                          });
                 });
-      });
 }
 
 void LockResolver::PassThroughStore(const MetLock& lock, ReadPoint& read, uint64_t deadline_nanos,

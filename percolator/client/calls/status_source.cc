@@ -5,6 +5,8 @@
 #include "percolator/mvcc/injected_fault.h"
 #include "percolator/mvcc/lock_tag.h"
 
+#include <absl/strings/match.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -26,6 +28,13 @@ absl::StatusOr<OtherStatus> Read(const kv::v1::CheckTxnStatusResponse& response,
   if (response.has_missing()) return OtherStatus{.state = State::kMissing, .commit = now};
   return OtherStatus{.state = State::kAlive,
                      .commit = mvcc::Timestamp(response.alive().min_commit_ts())};
+}
+
+// Returns true if the primary key is locked as a secondary one, so by another transaction. Only a
+// writer that breaks the protocol causes this. The refusal has no code.
+bool LacksPrimary(const absl::Status& refusal) {
+  return absl::IsInvalidArgument(refusal) &&
+         absl::StrContains(refusal.message(), "is not the primary key of transaction");
 }
 
 }  // namespace
@@ -92,8 +101,11 @@ void StatusSource::AskPrimary(uint64_t id, mvcc::Timestamp now) {
   request.set_must_end(core_.environment.options.restore_id != 0);
   Send(core_, std::move(call),
        [this, id, now](const absl::StatusOr<kv::v1::CommandResult>& result) {
-         if (!result.ok()) return Take(id, result.status());
-         Take(id, Read(result->check_txn_status(), now));
+         auto answer = result.ok() ? Read(result->check_txn_status(), now) : result.status();
+         if (LacksPrimary(answer.status())) {
+           answer = OtherStatus{.state = State::kMissing, .commit = now};
+         }
+         Take(id, answer);
        });
 }
 
