@@ -25,7 +25,8 @@ namespace nokv::backend {
 
 inline constexpr int kFormatWithJournals = 3;
 inline constexpr int kFormatWithChunks = 4;
-inline constexpr int kNewestFormat = kFormatWithChunks;
+inline constexpr int kFormatWithExpiringFields = 5;
+inline constexpr int kNewestFormat = kFormatWithExpiringFields;
 
 // Ends the message of a refusal that Keyspace::format_max() has caused.
 inline constexpr std::string_view kUpgradeAdvice =

@@ -45,7 +45,36 @@ enum class ObjectType : uint8_t {
   kStream = 6
 };
 
+// The stored fields of a hash that have an expiry, including expired ones.
+struct ExpiringFields {
+  explicit operator bool() const { return count != 0; }
+
+  void Add(uint64_t expiry_ms) {
+    if (count++ == 0 || expiry_ms < first_ms) first_ms = expiry_ms;
+    if (expiry_ms > last_ms) last_ms = expiry_ms;
+  }
+
+  uint64_t count = 0;
+  uint64_t first_ms = 0;
+  uint64_t last_ms = 0;
+  uint64_t key_expiry_ms = 0;  // See Object::key_expiry_ms().
+  bool are_all = false;        // The hash has no other fields, so it ends with the last one.
+};
+
 struct Object {
+  // The expiry that clients have given the key. `expiry_ms` differs only if ends_with_fields().
+  uint64_t key_expiry_ms() const { return fields ? fields.key_expiry_ms : expiry_ms; }
+
+  void SetKeyExpiry(uint64_t time_ms) {
+    if (fields) fields.key_expiry_ms = time_ms;
+    expiry_ms = ends_with_fields() ? fields.last_ms : time_ms;
+  }
+
+  // True for a hash whose fields all expire before its key does.
+  bool ends_with_fields() const {
+    return fields.are_all && (fields.key_expiry_ms == 0 || fields.last_ms < fields.key_expiry_ms);
+  }
+
   ObjectType type = ObjectType::kString;
   bool has_chunks = false;     // The collection may have records of format 4 (format_record.h).
   Collection collection = {};  // The records that the object owns, if it has any.
@@ -53,6 +82,7 @@ struct Object {
   std::string_view payload;
   // Set if the payload is a string from Adopt(). The string is freed with its last owner.
   std::shared_ptr<const std::string> owner = {};
+  ExpiringFields fields = {};
 };
 
 // The number of keys, and how many of them have an expiry. An expired key counts until it is
