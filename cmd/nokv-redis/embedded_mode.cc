@@ -130,6 +130,7 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
       daemon::Scrub::Start(*db->integrity(), settings.workdir, settings.scrub_interval);
   service.scrub = scrub.get();
   if (settings.durability == Durability::kProcess) {
+    service.request_sync = [&backend] { backend->RequestSync(); };
     service.sync_writes = [&backend](bool each) {
       backend->set_durability(each ? Durability::kPower : Durability::kProcess);
     };

@@ -50,6 +50,7 @@ struct Service {
   std::function<bool()> serves_partly = [] { return false; };
   // Sets whether each write is synced before its reply. Null if that can't be changed.
   std::function<void(bool)> sync_writes = {};
+  std::function<void()> request_sync = {};  // For WAITAOF. Set together with `sync_writes`.
   // Connects the server with the other gateways of a cluster, as long as the result exists. Null
   // for an embedded database.
   std::function<std::shared_ptr<void>(server::Server& server, command::Host& host)> join = {};

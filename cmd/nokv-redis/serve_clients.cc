@@ -29,6 +29,7 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.limits = settings.command_limits;
   host.config.durability = service.durability;
   host.config.sync_writes = service.sync_writes;
+  host.config.request_sync = service.request_sync;
   host.process.run_id = NewRunId();
   host.process.figures = ReadProcessFigures;
   host.process.purge_memory = daemon::PurgeMemory;

@@ -103,7 +103,18 @@ void EmbeddedBackend::Execute(CommandBatch& commands, std::function<void()> done
     }
     RunOneByOne(commands);
   }
+  if (std::exchange(is_sync_requested_, false)) Sync(commands);
   done();
+}
+
+void EmbeddedBackend::Sync(CommandBatch& commands) {
+  // DB::SyncLog() would wait for a background thread. Deleting a key that never exists syncs on
+  // this one, also on a full disk.
+  const absl::Status status = db_.Del(FormatKey() + "sync", {Durability::kPower});
+  for (size_t i = 0; i < commands.size() && !status.ok(); ++i) {
+    // The writes have taken effect, so they keep their replies.
+    if (!commands.TraitsOf(i).may_write) commands.Fail(i, status);
+  }
 }
 
 // Removes expired keys and runs the commands, if there are any, all in one write batch.

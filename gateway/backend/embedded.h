@@ -38,6 +38,10 @@ class EmbeddedBackend final : public Backend {
   // Sets the durability of later writes. The database's options may require a higher one.
   void set_durability(Durability durability) { durability_ = durability; }
 
+  // Makes the running batch sync the log before it is done. If that fails, so do the batch's
+  // commands that don't write.
+  void RequestSync() { is_sync_requested_ = true; }
+
   // Sets Keyspace::kept_bytes_max().
   void set_kept_bytes_max(size_t bytes) { changes_.set_kept_bytes_max(bytes); }
 
@@ -66,6 +70,7 @@ class EmbeddedBackend final : public Backend {
   absl::Status Fetch(const CommandBatch& commands);
   void RunOneByOne(CommandBatch& commands);
   absl::Status Commit();
+  void Sync(CommandBatch& commands);
   void ReportExpired();
   absl::Status WriteChanges();
   void PublishCounts();
@@ -82,6 +87,7 @@ class EmbeddedBackend final : public Backend {
   DB& db_;
   Clock& clock_;
   Durability durability_ = Durability::kProcess;
+  bool is_sync_requested_ = false;
   RowCache rows_;
   PendingChanges changes_;
   CommandBatch* running_ = nullptr;  // The batch that Execute() runs.

@@ -12,6 +12,18 @@
 namespace nokv::backend {
 namespace {
 
+TEST_CASE("a requested sync covers this batch and earlier ones", "[backend]") {
+  Fixture fixture;
+  fixture.Run({Put(0, "a", "1")});
+  fixture.backend->RequestSync();
+  fixture.Run({Put(0, "b", "2")});
+  Random random(1);
+  fixture.memory.PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+  fixture.Reopen();
+  CHECK(fixture.Get(0, "a") == "1");
+  CHECK(fixture.Get(0, "b") == "2");
+}
+
 TEST_CASE("commands of a batch see the effects of earlier ones", "[backend]") {
   Fixture fixture;
   std::optional<std::string> seen;

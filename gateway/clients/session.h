@@ -102,7 +102,8 @@ struct Session {
   size_t granted_reply_bytes = 0;  // The rest of that turn.
   bool has_closed = false;         // The client will send nothing more.
 
-  bool is_protected = false;  // Set by CLIENT NO-EVICT.
+  bool is_protected = false;         // Set by CLIENT NO-EVICT.
+  bool leaves_access_times = false;  // Set by CLIENT NO-TOUCH.
 
   // None of the client's commands run, because it waits for a key (waiters.h), for a transfer or
   // for the end of a pause.

@@ -44,7 +44,7 @@ nokv_test(gateway_command_test
     command_test.cc key_traffic_test.cc long_elements_test.cc memory_budget_test.cc table_test.cc
     ../clients/waiters_test.cc ../rdb/dump_format_test.cc ../text/words_test.cc
     ../acl/acl_test.cc access/checks_test.cc
-    admin/server_commands_test.cc
+    admin/newer_commands_test.cc admin/server_commands_test.cc
     connection/block_commands_test.cc connection/tracking_commands_test.cc
     discovery/discovery_commands_test.cc
     geo/geo_commands_test.cc

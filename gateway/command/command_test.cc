@@ -240,7 +240,7 @@ TEST_CASE("INFO, CONFIG and TIME tell about the server", "[command]") {
   Client client;
   client({"SET", "k", "v", "EX", "10"});
   const std::string info = client({"INFO"});
-  CHECK(info.find("redis_version:7.0.15\r\n") != std::string::npos);
+  CHECK(info.find("redis_version:7.4.0\r\n") != std::string::npos);
   CHECK(info.find("loading:0\r\n") != std::string::npos);
   CHECK(info.find("db0:keys=1,expires=1,avg_ttl=0\r\n") != std::string::npos);
   CHECK(client({"INFO", "nothing"}) == "$0\r\n\r\n");

@@ -196,6 +196,11 @@ KeyPlaces PlacesOfKeys(const Command& command, std::span<const std::string_view>
   if (command.handler == Migrate && count > 3 && arguments[3].empty()) {
     return {.first = FirstKeyOfMigrate(arguments), .end = count};
   }
+  if (command.handler == MSetEx && count > 2) {
+    const int64_t pairs = std::clamp<int64_t>(resp::ParseInteger(arguments[1]).value_or(0), 0,
+                                              static_cast<int64_t>(count - 2) / 2);
+    return {.first = 2, .end = 2 + 2 * static_cast<size_t>(pairs), .step = 2};
+  }
   if (command.first_key == 0) return {};
   const auto last = command.last_key >= 0 ? static_cast<int64_t>(command.last_key)
                                           : static_cast<int64_t>(count) + command.last_key;

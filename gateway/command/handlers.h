@@ -25,6 +25,7 @@ absl::Status Quit(Call& call);
 absl::Status Reset(Call& call);
 absl::Status Select(Call& call);
 absl::Status Wait(Call& call);
+absl::Status WaitAof(Call& call);
 
 // client_commands.cc
 absl::Status ClientGetName(Call& call);
@@ -32,6 +33,7 @@ absl::Status ClientId(Call& call);
 absl::Status ClientInfo(Call& call);
 absl::Status ClientList(Call& call);
 absl::Status ClientNoEvict(Call& call);
+absl::Status ClientNoTouch(Call& call);
 absl::Status ClientReply(Call& call);
 absl::Status ClientSetInfo(Call& call);
 absl::Status ClientSetName(Call& call);
@@ -97,6 +99,7 @@ absl::Status ConfigSet(Call& call);
 absl::Status FlushAll(Call& call);
 absl::Status FlushDb(Call& call);
 absl::Status LastSave(Call& call);
+absl::Status ModuleList(Call& call);
 absl::Status Role(Call& call);
 absl::Status Time(Call& call);
 
@@ -202,6 +205,7 @@ absl::Status GetEx(Call& call);
 absl::Status GetSet(Call& call);
 absl::Status PSetEx(Call& call);
 absl::Status Set(Call& call);
+absl::Status MSetEx(Call& call);
 absl::Status SetEx(Call& call);
 absl::Status SetNx(Call& call);
 

@@ -165,12 +165,29 @@ void EmitPop(const Call& call, Emitter& emitter, const ChangedKey& change) {
   emitter.EmitDel(change);
 }
 
+// Returns true if KEEPTTL is among the options, which begin at the index `first`.
+bool HasKeepTtl(const Call& call, size_t first) {
+  for (size_t i = first; i < call.arguments.size(); ++i) {
+    if (IsWord(call.arguments[i], "keepttl")) return true;
+    if (IsWord(call.arguments[i], "ifeq")) ++i;
+  }
+  return false;
+}
+
+// Unlike SET, Redis's MSETEX reports the expiry first.
+void EmitMSetEx(const Call& call, Emitter& emitter, const Changes& changes) {
+  const bool keeps_expiry = HasKeepTtl(call, PlacesOfKeys(*call.command, call.arguments).end);
+  for (const ChangedKey& change : changes) {
+    emitter.EmitNew(change);
+    if (change.expiry_ms != 0 && !keeps_expiry) emitter.Emit(kGenericEvent, "expire", change);
+    emitter.Emit(kStringEvent, "set", change);
+    if (!change.is_present) emitter.Emit(kExpiredEvent, "expired", change);
+  }
+}
+
 // Adds the events of SET, SETEX and PSETEX.
 void EmitSet(const Call& call, Emitter& emitter, const ChangedKey& change) {
-  const bool keeps_expiry =
-      call.arguments.size() > 3 &&
-      std::any_of(call.arguments.begin() + 3, call.arguments.end(),
-                  [](std::string_view word) { return IsWord(word, "keepttl"); });
+  const bool keeps_expiry = call.command->name == "set" && HasKeepTtl(call, 3);
   emitter.EmitNew(change);
   emitter.Emit(kStringEvent, "set", change);
   if (change.expiry_ms != 0 && !keeps_expiry) emitter.Emit(kGenericEvent, "expire", change);
@@ -241,6 +258,8 @@ void EmitSpecial(const Call& call, Emitter& emitter, const Changes& changes) {
   const std::string_view name = call.command->name;
   if (name == "set" || name == "setex" || name == "psetex") {
     EmitSet(call, emitter, changes.front());
+  } else if (name == "msetex") {
+    EmitMSetEx(call, emitter, changes);
   } else if (name == "del" || name == "unlink" || name == "getdel" || name == "migrate") {
     for (const ChangedKey& change : changes) emitter.EmitDel(change);
   } else if (name == "zadd") {

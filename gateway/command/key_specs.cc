@@ -40,20 +40,20 @@ constexpr std::array kKeyRows = {
            "hrandfield hscan hvals lindex lpos lrange pexpiretime pttl smembers smismember "
            "srandmember sscan substr ttl xpending xrange xrevrange zcount zlexcount zmscore "
            "zrandmember zrange zrangebylex zrangebyscore zrank zrevrange zrevrangebylex "
-           "zrevrangebyscore zrevrank zscan zscore",
+           "zrevrangebyscore zrevrank zscan zscore hexpiretime hpexpiretime hpttl httl",
            {KeyAt(1, kRo | kAccess)}},
     KeyRow{"expire expireat geoadd hmset hset lset persist pexpire pexpireat setrange xack "
-           "xadd xclaim xsetid zadd",
+           "xadd xclaim xsetid zadd hexpire hexpireat hpersist hpexpire hpexpireat hsetex",
            {KeyAt(1, kRw | kUpdate)}},
     KeyRow{"decr decrby getex getset hincrby hincrbyfloat incr incrby incrbyfloat move "
-           "setbit zincrby",
+           "setbit zincrby hgetex",
            {KeyAt(1, kRw | kAccess | kUpdate)}},
     KeyRow{"hdel lrem ltrim srem xautoclaim xdel xtrim zrem zremrangebylex zremrangebyrank "
            "zremrangebyscore",
            {KeyAt(1, kRw | kDelete)}},
     KeyRow{"hexists hlen hstrlen llen scard sismember strlen type xlen zcard", {KeyAt(1, kRo)}},
     KeyRow{"append hsetnx linsert lpush lpushx pfadd rpush rpushx sadd", {KeyAt(1, kRw | kInsert)}},
-    KeyRow{"getdel lpop rpop spop zpopmax zpopmin", {KeyAt(1, kRw | kAccess | kDelete)}},
+    KeyRow{"getdel hgetdel lpop rpop spop zpopmax zpopmin", {KeyAt(1, kRw | kAccess | kDelete)}},
     KeyRow{"blmove brpoplpush lmove rpoplpush smove",
            {KeyAt(1, kRw | kAccess | kDelete), KeyAt(2, kRw | kInsert)}},
     KeyRow{"memory|usage object|encoding object|freq object|idletime object|refcount",
@@ -93,6 +93,8 @@ constexpr std::array kKeyRows = {
         {KeyAt(3, kRw | kAccess | kDelete), KeyRange({.start = -2, .keyword = "KEYS", .last = -1},
                                                      kRw | kAccess | kDelete | kIncomplete)}},
     KeyRow{"mset", {KeyRange({.start = 1, .last = -1, .step = 2}, kOw | kUpdate)}},
+    KeyRow{"msetex",
+           {KeySpec{.start = 1, .step = 2, .kind = Kind::kCounted, .flags = kOw | kUpdate}}},
     KeyRow{"msetnx", {KeyRange({.start = 1, .last = -1, .step = 2}, kOw | kInsert)}},
     KeyRow{"pfcount", {KeyRange({.start = 1, .last = -1}, kRw | kAccess)}},
     KeyRow{"pfdebug", {KeyAt(2, kRw | kAccess)}},
@@ -153,8 +155,8 @@ bool Append(const KeySpec& spec, Words words, std::vector<FoundKey>* found) {
   if (spec.kind == Kind::kCounted) {
     const int64_t keys = resp::ParseInteger(words[static_cast<size_t>(first)]).value_or(0);
     if (keys <= 0 || keys >= count) return false;
-    last = first + keys;
     ++first;
+    last = first + (keys - 1) * spec.step;
   } else if (spec.limit != 0) {
     last = first + (count - first) / spec.limit - 1;
   } else if (spec.last < 0) {
@@ -202,7 +204,10 @@ uint16_t ActualFlags(const Command& command, Words words) {
     return std::any_of(words.begin() + 2, words.end(),
                        [&](std::string_view word) { return IsWord(word, option); });
   };
-  if (command.handler == Set) return has("get") ? kRw | kAccess | kUpdate : kOw | kUpdate;
+  if (command.handler == Set) {
+    if (has("get")) return kRw | kAccess | kUpdate;
+    return has("ifeq") ? kRw | kUpdate : kOw | kUpdate;
+  }
   return has("set") || has("incrby") ? kRw | kAccess | kUpdate : kRo | kAccess;
 }
 

@@ -62,7 +62,7 @@ TEST_CASE("a script can read the tables that it can't change", "[script]") {
 
 TEST_CASE("a script has only the globals that Redis gives it", "[script]") {
   ScriptRunner run;
-  for (const std::string name : {"os", "io", "print", "dofile", "loadfile", "require", "module",
+  for (const std::string name : {"io", "print", "dofile", "loadfile", "require", "module",
                                  "package", "debug", "getfenv", "setfenv", "newproxy", "a"}) {
     CHECK(run("return " + name) ==
           Failed("ERR user_script:1: Script attempted to access nonexistent global variable '" +

@@ -199,7 +199,7 @@ constexpr NamedNumber kNumbers[] = {{"LOG_DEBUG", 0},
                                     {"LOG_VERBOSE", 1},
                                     {"LOG_NOTICE", 2},
                                     {"LOG_WARNING", 3},
-                                    {"REDIS_VERSION_NUM", 0x0007000F}};
+                                    {"REDIS_VERSION_NUM", 0x00070400}};
 
 constexpr NamedNumber kReplicationNumbers[] = {
     {"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_REPLICA", 2}, {"REPL_SLAVE", 2}, {"REPL_ALL", 3}};
@@ -214,7 +214,7 @@ void SetNumbers(lua_State* lua, std::span<const NamedNumber> numbers) {
 
 void SetConstants(lua_State* lua) {
   SetNumbers(lua, kNumbers);
-  lua_pushliteral(lua, "7.0.15");
+  lua_pushliteral(lua, "7.4.0");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

@@ -1,5 +1,6 @@
 #include "gateway/script/sandbox.h"
 
+#include "gateway/script/context.h"
 #include "gateway/script/interpreter.h"
 #include "gateway/script/libraries.h"
 #include "gateway/script/sealed_table.h"
@@ -74,13 +75,33 @@ void PushRegistered(lua_State* lua, char* key) {
   lua_rawget(lua, LUA_REGISTRYINDEX);
 }
 
+// os.clock(), the only function of `os`. Only differences between its results have a meaning.
+int ReadSeconds(lua_State* lua) {
+  lua_pushnumber(lua, static_cast<double>(ContextOf(lua).clock.MonotonicNanos()) / 1e9);
+  return 1;
+}
+
+void AddOs(lua_State* lua) {
+  lua_createtable(lua, 0, 1);
+  lua_pushcfunction(lua, ReadSeconds);
+  lua_setfield(lua, -2, "clock");
+  lua_setglobal(lua, "os");
+}
+
+// Adds `server`, Valkey's name for `redis`, to the table at the top of the stack.
+void AddServerAlias(lua_State* lua) {
+  lua_getfield(lua, -1, "redis");
+  lua_setfield(lua, -2, "server");
+}
+
 void SealEverything(lua_State* lua) {
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   RemoveFields(lua, {"dofile", "getfenv", "loadfile", "newproxy", "print", "setfenv"});
-  for (const char* const name : {"bit", "cjson", "cmsgpack", LUA_COLIBNAME, LUA_MATHLIBNAME,
+  for (const char* const name : {"bit", "cjson", "cmsgpack", LUA_COLIBNAME, LUA_MATHLIBNAME, "os",
                                  "redis", LUA_STRLIBNAME, "struct", LUA_TABLIBNAME}) {
     SealField(lua, name);
   }
+  AddServerAlias(lua);
   SealStringMetatable(lua);
   RefuseMissingFields(lua);
   lua_pushvalue(lua, -1);
@@ -101,6 +122,7 @@ void AddLoadingGlobals(lua_State* lua) {
   RefuseMissingFields(lua);
   Seal(lua);
   lua_setfield(lua, -2, "redis");
+  AddServerAlias(lua);
   RefuseMissingFields(lua);
   Register(lua, &loading_globals_key);
 }
@@ -123,6 +145,7 @@ void OpenSandbox(lua_State* lua, Purpose purpose) {
   AddStringFunctions(lua);
   AddRandomFunctions(lua);
   AddRedis(lua);
+  AddOs(lua);
   AddBit(lua);
   AddJson(lua);
   AddMessagePack(lua);

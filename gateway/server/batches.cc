@@ -267,6 +267,7 @@ void Server::SendReplies(const OpenBatch& batch, uint64_t now_nanos) {
 }
 
 void Server::Settle(uint64_t now_nanos, uint64_t id, Connection& connection) {
+  connection.session().active_ms = now_nanos / 1'000'000;  // The batch may have taken long.
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);

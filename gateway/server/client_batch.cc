@@ -28,14 +28,16 @@ constexpr size_t kLargeReplyBytes = 32 << 10;
 // later batch.
 constexpr size_t kValueBytesMax = 64 << 20;
 
-// True if the command overwrites its keys without using their old values. SET does so unless it has
-// certain options.
+// True if the command overwrites its keys without using their old values. SET and MSETEX do so
+// unless they have certain options.
 bool Overwrites(const command::Command& command, std::span<const std::string_view> arguments) {
   if ((command.flags & command::kOverwrites) == 0) return false;
-  if (command.handler != command::Set || arguments.size() <= 3) return true;
+  const bool has_options = command.handler == command::Set || command.handler == command::MSetEx;
+  if (!has_options || arguments.size() <= 3) return true;
   return std::none_of(arguments.begin() + 3, arguments.end(), [](std::string_view word) {
     return command::IsWord(word, "nx") || command::IsWord(word, "xx") ||
-           command::IsWord(word, "get") || command::IsWord(word, "keepttl");
+           command::IsWord(word, "get") || command::IsWord(word, "keepttl") ||
+           command::IsWord(word, "ifeq");
   });
 }
 

@@ -95,4 +95,20 @@ void Server::LimitHeldBytes() {
   }
 }
 
+// Applies the setting `timeout`. As in Redis, clients that wait for the server stay.
+void Server::KillIdleClients() {
+  constexpr uint64_t kCheckPeriodMs = 1000;
+  const uint64_t now_ms = host_.now_ms();
+  if (now_ms < next_idle_check_ms_) return;
+  next_idle_check_ms_ = now_ms + kCheckPeriodMs;
+  for (const auto& [id, connection] : connections_) {
+    const command::Session& session = connection->session();
+    if (now_ms <= session.active_ms + host_.config.idle_timeout_ms) continue;
+    const bool listens =
+        session.is_subscriber || session.is_follower || host_.clients.monitors.contains(id);
+    const bool waits = session.is_asleep || connection->is_in_batch || connection->wants_batch();
+    if (!listens && !waits) host_.clients.killed.push_back(id);
+  }
+}
+
 }  // namespace nokv::server

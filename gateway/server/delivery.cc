@@ -94,6 +94,7 @@ void Server::Deliver(uint64_t client, std::string_view push) {
 
 // If the client is in a batch, its messages are sent with the replies of the batch.
 void Server::SendMessages(uint64_t client, Connection& connection) {
+  connection.session().active_ms = polled_nanos_ / 1'000'000;
   if (!connection.is_in_batch) connection.Flush();
   LimitSubscriber(client, connection);
   CountHeldBytes(connection);

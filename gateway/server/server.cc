@@ -161,6 +161,7 @@ absl::Status Server::ServeOnce() {
   exports_.Advance();
   user_work_.Advance();
   if (options_.needs_password_for_others) JudgeOutsiders();
+  if (host_.config.idle_timeout_ms != 0) KillIdleClients();
   if (!host_.clients.killed.empty()) DropKilledClients();
   wakeups_.WakeBetweenBatches();
   if (host_.clients.pause.held() > 0) ReleaseHeldClients();
@@ -245,6 +246,8 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   if ((events & EPOLLOUT) != 0) connection.NoteWritable();
   if (connection.session().is_blocked() && connection.has_peer_closed()) connection.Break("");
   if (connection.is_in_batch) return;
+  // A client that reads a long reply is not idle.
+  if (connection.unsent_bytes() > 0) connection.session().active_ms = polled_nanos_ / 1'000'000;
   connection.Flush();
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);

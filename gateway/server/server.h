@@ -123,6 +123,7 @@ class Server {
   void CloseBatch(OpenBatch& batch);
   void ReleaseHeldClients();
   void FeedMonitors(const OpenBatch& batch);
+  void KillIdleClients();
   void DropKilledClients();
   // Whether the sender, and not the event loop, sends the client's replies of this batch.
   bool UsesSender(const OpenBatch& batch, uint64_t now_nanos, const Connection& connection) const;
@@ -220,6 +221,7 @@ class Server {
   uint64_t polled_nanos_ = 0;                   // When the last poll ended.
   uint64_t polled_before_nanos_ = 0;            // When the poll before the last one ended.
   uint64_t last_upkeep_ms_ = 0;
+  uint64_t next_idle_check_ms_ = 0;
   uint64_t final_replies_nanos_ = 0;  // When SendFinalReplies() last looked.
   Mutex mutex_;
   std::vector<OpenBatch*> done_ ABSL_GUARDED_BY(mutex_);  // For FinishBatch().

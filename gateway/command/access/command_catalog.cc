@@ -19,12 +19,11 @@ struct MissingCommands {
 };
 
 constexpr std::array kMissingCommands = {
-    MissingCommands{
-        "module module|help cluster|countkeysinslot cluster|getkeysinslot cluster|links", "slow"},
+    MissingCommands{"cluster|countkeysinslot cluster|getkeysinslot cluster|links", "slow"},
     MissingCommands{"lolwut", "read fast"},
     MissingCommands{"restore-asking", "keyspace write slow dangerous"},
     MissingCommands{
-        "bgrewriteaof debug failover module|list module|load module|loadex module|unload replicaof "
+        "bgrewriteaof debug failover module|load module|loadex module|unload replicaof "
         "shutdown slaveof cluster|addslots cluster|addslotsrange cluster|bumpepoch "
         "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover "
         "cluster|flushslots cluster|forget cluster|meet cluster|replicas cluster|replicate "

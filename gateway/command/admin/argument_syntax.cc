@@ -23,7 +23,7 @@ struct SyntaxRow {
 // repeated too. For keys, the index of their KeySpec follows the type `k`. An argument of type `t`
 // (pure-token) has no value; without TOKEN@, its token is its name in upper case.
 //
-// The table includes all commands of Redis 7.0, even those that the gateway doesn't support.
+// The table includes all commands of Redis 7.4, even those that the gateway doesn't support.
 constexpr SyntaxRow kSyntaxRows[] = {
     {"acl|cat", "?categoryname:s"},
     {"acl|deluser", "*username:s"},
@@ -54,13 +54,14 @@ constexpr SyntaxRow kSyntaxRows[] = {
     {"client|kill",
      "filter<ip:port:s *new-format<?ID@client-id:i ?TYPE@normal_master_slave_pubsub<normal:t "
      "master:t slave:t replica:t pubsub:t> ?USER@username:s ?ADDR@ip:port:s ?LADDR@ip:port:s "
-     "?SKIPME@yes/no:s>>"},
+     "?SKIPME@yes/no:s ?MAXAGE@maxage:i>>"},
     {"client|list",
      "?TYPE@normal_master_replica_pubsub<normal:t master:t replica:t pubsub:t> "
      "?ID@id(*client-id:i)"},
-    {"client|no-evict", "enabled<on:t off:t>"},
+    {"client|no-evict client|no-touch", "enabled<on:t off:t>"},
     {"client|pause", "timeout:i ?mode<write:t all:t>"},
     {"client|reply", "on_off_skip<on:t off:t skip:t>"},
+    {"client|setinfo", "attr<LIB-NAME@libname:s LIB-VER@libver:s>"},
     {"client|setname", "connection-name:s"},
     {"client|tracking",
      "status<on:t off:t> ?REDIRECT@client-id:i ?*+PREFIX@prefix:s ?bcast:t ?optin:t "
@@ -143,11 +144,30 @@ constexpr SyntaxRow kSyntaxRows[] = {
      "?arguments(protover:i ?AUTH@username_password(username:s password:s) "
      "?SETNAME@clientname:s)"},
     {"hexists hget hstrlen", "key:k0 field:s"},
+    {"hexpire",
+     "key:k0 seconds:i ?condition<nx:t xx:t gt:t lt:t> FIELDS@fields(numfields:i *field:s)"},
+    {"hexpireat",
+     "key:k0 unix-time-seconds:u ?condition<nx:t xx:t gt:t lt:t> FIELDS@fields(numfields:i "
+     "*field:s)"},
+    {"hexpiretime hgetdel hpersist hpexpiretime hpttl httl",
+     "key:k0 FIELDS@fields(numfields:i *field:s)"},
+    {"hgetex",
+     "key:k0 ?expiration<EX@seconds:i PX@milliseconds:i EXAT@unix-time-seconds:u "
+     "PXAT@unix-time-milliseconds:u persist:t> FIELDS@fields(numfields:i *field:s)"},
     {"hincrby", "key:k0 field:s increment:i"},
     {"hincrbyfloat", "key:k0 field:s increment:d"},
     {"hmset hset", "key:k0 *field_value(field:s value:s)"},
+    {"hpexpire",
+     "key:k0 milliseconds:i ?condition<nx:t xx:t gt:t lt:t> FIELDS@fields(numfields:i *field:s)"},
+    {"hpexpireat",
+     "key:k0 unix-time-milliseconds:u ?condition<nx:t xx:t gt:t lt:t> FIELDS@fields(numfields:i "
+     "*field:s)"},
     {"hrandfield", "key:k0 ?options(count:i ?withvalues:t)"},
-    {"hscan sscan zscan", "key:k0 cursor:i ?MATCH@pattern:p ?COUNT@count:i"},
+    {"hscan", "key:k0 cursor:i ?MATCH@pattern:p ?COUNT@count:i ?novalues:t"},
+    {"hsetex",
+     "key:k0 ?condition<fnx:t fxx:t> ?expiration<EX@seconds:i PX@milliseconds:i "
+     "EXAT@unix-time-seconds:u PXAT@unix-time-milliseconds:u keepttl:t> FIELDS@fields(numfields:i "
+     "*data(field:s value:s))"},
     {"hsetnx", "key:k0 field:s value:s"},
     {"incrby", "key:k0 increment:i"},
     {"incrbyfloat", "key:k0 increment:d"},
@@ -178,6 +198,9 @@ constexpr SyntaxRow kSyntaxRows[] = {
     {"module|unload", "name:s"},
     {"move", "key:k0 db:i"},
     {"mset msetnx", "*key_value(key:k0 value:s)"},
+    {"msetex",
+     "numkeys:i *data(key:k0 value:s) ?condition<nx:t xx:t> ?expiration<EX@seconds:i "
+     "PX@milliseconds:i EXAT@unix-time-seconds:u PXAT@unix-time-milliseconds:u keepttl:t>"},
     {"pexpire", "key:k0 milliseconds:i ?condition<nx:t xx:t gt:t lt:t>"},
     {"pexpireat", "key:k0 unix-time-milliseconds:u ?condition<nx:t xx:t gt:t lt:t>"},
     {"pfadd", "key:k0 ?*element:s"},
@@ -205,14 +228,14 @@ constexpr SyntaxRow kSyntaxRows[] = {
     {"sdiffstore sinterstore sunionstore", "destination:k0 *key:k1"},
     {"select", "index:i"},
     {"set",
-     "key:k0 value:s ?condition<nx:t xx:t> ?get:t ?expiration<EX@seconds:i PX@milliseconds:i "
-     "EXAT@unix-time-seconds:u PXAT@unix-time-milliseconds:u keepttl:t>"},
+     "key:k0 value:s ?condition<nx:t xx:t IFEQ@ifeq-value:s> ?get:t ?expiration<EX@seconds:i "
+     "PX@milliseconds:i EXAT@unix-time-seconds:u PXAT@unix-time-milliseconds:u keepttl:t>"},
     {"setbit", "key:k0 offset:i value:i"},
     {"setex", "key:k0 seconds:i value:s"},
     {"setrange", "key:k0 offset:i value:s"},
     {"shutdown", "?nosave_save<nosave:t save:t> ?now:t ?force:t ?abort:t"},
     {"sintercard zintercard", "numkeys:i *key:k0 ?LIMIT@limit:i"},
-    {"sismember zrank zrevrank zscore", "key:k0 member:s"},
+    {"sismember zscore", "key:k0 member:s"},
     {"slowlog|get", "?count:i"},
     {"smove", "source:k0 destination:k1 member:s"},
     {"sort",
@@ -222,10 +245,12 @@ constexpr SyntaxRow kSyntaxRows[] = {
      "key:k0 ?BY@pattern:p1 ?LIMIT@offset_count(offset:i count:i) ?*+GET@pattern:p1 "
      "?order<asc:t desc:t> ?ALPHA@sorting:t"},
     {"spublish", "shardchannel:s message:s"},
+    {"sscan zscan", "key:k0 cursor:i ?MATCH@pattern:p ?COUNT@count:i"},
     {"ssubscribe", "*shardchannel:s"},
     {"subscribe", "*channel:s"},
     {"swapdb", "index1:i index2:i"},
     {"wait", "numreplicas:i timeout:i"},
+    {"waitaof", "numlocal:i numreplicas:i timeout:i"},
     {"xack", "key:k0 group:s *id:s"},
     {"xadd",
      "key:k0 ?nomkstream:t ?trim(strategy<maxlen:t minid:t> ?operator<=@equal:t "
@@ -279,6 +304,7 @@ constexpr SyntaxRow kSyntaxRows[] = {
     {"zrangestore",
      "dst:k0 src:k1 min:s max:s ?sortby<byscore:t bylex:t> ?rev:t "
      "?LIMIT@offset_count(offset:i count:i)"},
+    {"zrank zrevrank", "key:k0 member:s ?withscore:t"},
     {"zrevrange", "key:k0 start:i stop:i ?withscores:t"},
     {"zrevrangebylex", "key:k0 max:s min:s ?LIMIT@offset_count(offset:i count:i)"},
     {"zrevrangebyscore", "key:k0 max:d min:d ?withscores:t ?LIMIT@offset_count(offset:i count:i)"},

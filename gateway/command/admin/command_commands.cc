@@ -79,7 +79,7 @@ void DescribeKeys(const KeySpec& spec, resp::Writer& reply) {
   if (spec.kind == KeySpec::Kind::kAnywhere) {
     DescribeSearch("unknown", {}, reply);
   } else if (spec.kind == KeySpec::Kind::kCounted) {
-    DescribeSearch("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}}, reply);
+    DescribeSearch("keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", spec.step}}, reply);
   } else {
     DescribeSearch("range", {{"lastkey", spec.last}, {"keystep", spec.step}, {"limit", spec.limit}},
                    reply);

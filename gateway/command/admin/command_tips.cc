@@ -12,14 +12,14 @@ struct TipRow {
   std::string_view tips;   // Separated by spaces.
 };
 
-// The table includes all commands of Redis 7.0, even those that the gateway doesn't support.
+// The table includes all commands of Redis 7.4, even those that the gateway doesn't support.
 constexpr std::array kTipRows = {
     TipRow{"client|info client|list cluster|bumpepoch cluster|count-failure-reports "
            "cluster|getkeysinslot cluster|info cluster|links cluster|nodes cluster|replicas "
            "cluster|shards cluster|slaves cluster|slots dump hrandfield hscan lastsave "
            "migrate object|encoding object|freq object|idletime object|refcount pttl spop "
            "srandmember sscan time ttl xadd xautoclaim xclaim xinfo|consumers xpending xtrim "
-           "zrandmember zscan",
+           "zrandmember zscan cluster|myshardid hpttl httl",
            "nondeterministic_output"},
     TipRow{"command command|docs command|info command|list function|list hgetall hkeys hvals "
            "module|list sdiff sinter smembers sunion",
@@ -27,7 +27,7 @@ constexpr std::array kTipRows = {
     TipRow{"flushall flushdb function|delete function|flush function|load function|restore "
            "memory|purge ping",
            "request_policy:all_shards response_policy:all_succeeded"},
-    TipRow{"config|set latency|reset script|flush script|load slowlog|reset",
+    TipRow{"client|setinfo config|set latency|reset script|flush script|load slowlog|reset",
            "request_policy:all_nodes response_policy:all_succeeded"},
     TipRow{"function|stats info memory|doctor memory|malloc-stats memory|stats",
            "nondeterministic_output request_policy:all_shards response_policy:special"},
@@ -38,7 +38,7 @@ constexpr std::array kTipRows = {
     TipRow{"dbsize", "request_policy:all_shards response_policy:agg_sum"},
     TipRow{"keys", "request_policy:all_shards nondeterministic_output_order"},
     TipRow{"mget", "request_policy:multi_shard"},
-    TipRow{"mset", "request_policy:multi_shard response_policy:all_succeeded"},
+    TipRow{"mset msetex", "request_policy:multi_shard response_policy:all_succeeded"},
     TipRow{"msetnx", "request_policy:multi_shard response_policy:agg_min"},
     TipRow{"randomkey", "request_policy:all_shards nondeterministic_output"},
     TipRow{"scan", "nondeterministic_output request_policy:special"},
@@ -46,7 +46,7 @@ constexpr std::array kTipRows = {
     TipRow{"slowlog|get", "request_policy:all_nodes nondeterministic_output"},
     TipRow{"slowlog|len",
            "request_policy:all_nodes response_policy:agg_sum nondeterministic_output"},
-    TipRow{"wait", "request_policy:all_shards response_policy:agg_min"},
+    TipRow{"wait waitaof", "request_policy:all_shards response_policy:agg_min"},
 };
 
 }  // namespace

@@ -90,8 +90,8 @@ void DocumentCommand(const Command& command, resp::Writer& reply) {
   reply.Bulk("since");
   reply.Bulk(command.since);
   reply.Bulk("group");
-  // Redis puts WAIT into the group "generic" here.
-  reply.Bulk(command.handler == Wait ? "generic" : GroupName(command.group));
+  // Redis puts WAIT and WAITAOF into the group "generic" here.
+  reply.Bulk(command.name.starts_with("wait") ? "generic" : GroupName(command.group));
   if (!arguments.empty()) {
     reply.Bulk("arguments");
     DocumentArguments(arguments, reply);

@@ -1,4 +1,4 @@
-// CONFIG, FLUSHALL, FLUSHDB, LASTSAVE, ROLE, TIME.
+// CONFIG, FLUSHALL, FLUSHDB, LASTSAVE, MODULE LIST, ROLE, TIME.
 #include "gateway/clients/event_classes.h"
 #include "gateway/command/admin/save_commands.h"
 #include "gateway/command/arguments.h"
@@ -27,7 +27,7 @@ struct NumberSetting {
   void (*apply)(Host& host, int64_t value);
 };
 
-constexpr std::array<NumberSetting, 9> kNumbers = {{
+constexpr auto kNumbers = std::to_array<NumberSetting>({
     {"acllog-max-len", 0, INT64_MAX,
      [](Host& host, int64_t value) {
        host.access.denials.set_entries_max(static_cast<size_t>(value));
@@ -52,11 +52,15 @@ constexpr std::array<NumberSetting, 9> kNumbers = {{
        host.config.node_limits.entries = static_cast<uint64_t>(value);
      }},
     {"tcp-keepalive", 0, INT32_MAX, [](Host&, int64_t) {}},  // Read for each new connection.
+    {"timeout", 0, INT32_MAX,
+     [](Host& host, int64_t value) {
+       host.config.idle_timeout_ms = static_cast<uint64_t>(value) * 1000;
+     }},
     {"tracking-table-max-keys", 0, INT64_MAX,
      [](Host& host, int64_t value) {
        host.messages.tracking.set_keys_max(static_cast<size_t>(value));
      }},
-}};
+});
 
 const NumberSetting* FindNumber(std::string_view name) {
   const auto found = std::find_if(kNumbers.begin(), kNumbers.end(),
@@ -66,7 +70,7 @@ const NumberSetting* FindNumber(std::string_view name) {
 
 // Returns true for the sizes at which Redis changes its encodings. They have no effect here either.
 bool IsEncodingLimit(std::string_view name) {
-  return name == "set-max-intset-entries" || name.starts_with("hash-max-") ||
+  return name.starts_with("set-max-") || name.starts_with("hash-max-") ||
          name.starts_with("list-") || name.starts_with("zset-max-");
 }
 
@@ -227,6 +231,11 @@ absl::Status FlushDb(Call& call) { return Flush(call, call.database); }
 
 absl::Status LastSave(Call& call) {
   call.reply.Integer(static_cast<int64_t>(LastSaveSeconds(call.host)));
+  return absl::OkStatus();
+}
+
+absl::Status ModuleList(Call& call) {
+  call.reply.Array(0);
   return absl::OkStatus();
 }
 

@@ -44,6 +44,12 @@ constexpr std::array kMemory = {
             "Estimates the size of a key and its value", "<key> [SAMPLES <count>]"},
 };
 
+constexpr std::array kModule = {
+    Command{"module|help", 2, kLocal, 0, 0, 0, Help, kServer, "5.0.0", "Prints this help"},
+    Command{"module|list", 2, kAdmin | kNoScript, 0, 0, 0, ModuleList, kServer, "4.0.0",
+            "Returns an empty list, because there are no modules"},
+};
+
 constexpr std::array kSlowLog = {
     Command{"slowlog|get", -2, kLogUse, 0, 0, 0, SlowLogGet, kServer, "2.2.12",
             "Returns the latest slow commands: 10, or all for -1", "[<count>]"},
@@ -69,6 +75,8 @@ constexpr std::array kServerCommands = {
             "Commands about the times that commands take", "", kLatency},
     Command{"memory", -2, 0, 0, 0, 0, nullptr, kServer, "4.0.0", "Commands about memory", "",
             kMemory},
+    Command{"module", -2, 0, 0, 0, 0, nullptr, kServer, "4.0.0", "Commands about modules", "",
+            kModule},
     Command{"monitor", 1, kAdminUse, 0, 0, 0, Monitor, kServer, "1.0.0",
             "Shows every command that the server runs from now on"},
     Command{"psync", -3, kSaveUse | kNoMulti, 0, 0, 0, PSync, kServer, "2.8.0",

@@ -1,4 +1,4 @@
-// CLIENT ID, INFO, LIST, GETNAME, SETNAME, SETINFO, NO-EVICT, REPLY and UNBLOCK.
+// CLIENT ID, INFO, LIST, GETNAME, SETNAME, SETINFO, NO-EVICT, NO-TOUCH, REPLY and UNBLOCK.
 #include "gateway/command/access/checks.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
@@ -25,6 +25,17 @@ size_t RunningBytes(const Call& call) {
   return bytes.size();
 }
 
+absl::Status SetSwitch(Call& call, bool* is_on) {
+  const std::string_view word = call.arguments[2];
+  if (!IsWord(word, "on") && !IsWord(word, "off")) {
+    call.reply.Error(kSyntaxError);
+    return absl::OkStatus();
+  }
+  *is_on = IsWord(word, "on");
+  call.reply.Ok();
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::string DescribeClient(const Host& host, const Session& session, size_t running_bytes) {
@@ -41,6 +52,7 @@ std::string DescribeClient(const Host& host, const Session& session, size_t runn
     if (tracked->options.is_broadcast) flags += 'B';
   }
   if (session.is_protected) flags += 'e';
+  if (session.leaves_access_times) flags += 'T';
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={} "
@@ -69,15 +81,10 @@ absl::Status ClientId(Call& call) {
   return absl::OkStatus();
 }
 
-absl::Status ClientNoEvict(Call& call) {
-  const std::string_view word = call.arguments[2];
-  if (!IsWord(word, "on") && !IsWord(word, "off")) {
-    call.reply.Error(kSyntaxError);
-    return absl::OkStatus();
-  }
-  call.session.is_protected = IsWord(word, "on");
-  call.reply.Ok();
-  return absl::OkStatus();
+absl::Status ClientNoEvict(Call& call) { return SetSwitch(call, &call.session.is_protected); }
+
+absl::Status ClientNoTouch(Call& call) {
+  return SetSwitch(call, &call.session.leaves_access_times);
 }
 
 absl::Status ClientGetName(Call& call) {

@@ -16,13 +16,15 @@ struct KillFilter {
   std::optional<std::string_view> user = {};
   std::optional<uint64_t> id = {};
   std::optional<ClientType> type = {};
+  uint64_t age_seconds_min = 0;
   bool skips_caller = true;
 
-  bool Matches(const Session& session) const {
+  bool Matches(const Session& session, uint64_t now_ms) const {
     return (!type || TypeOf(session) == *type) &&
            (!peer_address || session.peer_address == *peer_address) &&
            (!local_address || session.local_address == *local_address) &&
-           (!user || session.user == *user) && (!id || session.id == *id);
+           (!user || session.user == *user) && (!id || session.id == *id) &&
+           (now_ms - session.connected_ms) / 1000 >= age_seconds_min;
   }
 };
 
@@ -37,6 +39,13 @@ bool ReadKillOption(Call& call, std::string_view name, std::string_view value, K
   if (IsWord(name, "type")) {
     filter->type = ReadClientType(call, value);
     return filter->type.has_value();
+  }
+  if (IsWord(name, "maxage")) {
+    if (!ReadInteger(call, value, "ERR maxage is not an integer or out of range")) return false;
+    const std::optional<int64_t> seconds =
+        ReadCount(call, value, {.least = 1, .error = "ERR maxage should be greater than 0"});
+    if (seconds) filter->age_seconds_min = static_cast<uint64_t>(*seconds);
+    return seconds.has_value();
   }
   if (IsWord(name, "addr")) {
     filter->peer_address = value;
@@ -59,10 +68,11 @@ bool ReadKillOption(Call& call, std::string_view name, std::string_view value, K
 // Prevents later commands of the clients that match the filter. The server disconnects them after
 // the batch. If the caller is among them, it still gets its reply.
 int64_t Kill(Call& call, const KillFilter& filter) {
+  const uint64_t now_ms = call.host.now_ms();
   int64_t killed = 0;
   for (const auto& [id, session] : call.host.clients.sessions) {
     const bool is_caller = id == call.session.id;
-    if (!filter.Matches(*session) || (is_caller && filter.skips_caller)) continue;
+    if (!filter.Matches(*session, now_ms) || (is_caller && filter.skips_caller)) continue;
     session->closes_after_reply = true;
     if (!is_caller) call.host.clients.killed.push_back(id);
     ++killed;

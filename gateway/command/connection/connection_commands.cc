@@ -1,4 +1,4 @@
-// PING, ECHO, QUIT, RESET, HELLO, AUTH, SELECT, WAIT, NOKV.FOLLOW.
+// PING, ECHO, QUIT, RESET, HELLO, AUTH, SELECT, WAIT, WAITAOF, NOKV.FOLLOW.
 #include "gateway/acl/user_edit.h"
 #include "gateway/command/access/checks.h"
 #include "gateway/command/access/sessions.h"
@@ -54,6 +54,13 @@ std::optional<HelloOptions> ReadHelloOptions(Call& call) {
     }
   }
   return options;
+}
+
+// Checks the last argument of WAIT or WAITAOF. Returns false if it has replied with an error.
+bool CheckWaitTimeout(Call& call) {
+  const std::string_view text = call.arguments.back();
+  return ReadInteger(call, text, "ERR timeout is not an integer or out of range") &&
+         ReadCount(call, text, {.error = "ERR timeout is negative"});
 }
 
 }  // namespace
@@ -115,6 +122,7 @@ absl::Status Reset(Call& call) {
   call.host.messages.tracking.Stop(call.session.id);
   call.session.prefix_bytes = 0;
   call.session.wants_replies = true;
+  call.session.leaves_access_times = false;
   AuthAtConnect(call.host, call.session);
   call.reply.Simple("RESET");
   return absl::OkStatus();
@@ -183,15 +191,24 @@ absl::Status Select(Call& call) {
 // Replies at once that no replica has the client's writes. NoKV has no replicas in the sense of
 // Redis, so there is nothing to wait for.
 absl::Status Wait(Call& call) {
-  if (!ReadInteger(call, call.arguments[1])) return absl::OkStatus();
-  const std::optional<int64_t> timeout_ms =
-      ReadInteger(call, call.arguments[2], "ERR timeout is not an integer or out of range");
-  if (!timeout_ms) return absl::OkStatus();
-  if (*timeout_ms < 0) {
-    call.reply.Error("ERR timeout is negative");
-  } else {
-    call.reply.Integer(0);
+  if (ReadInteger(call, call.arguments[1]) && CheckWaitTimeout(call)) call.reply.Integer(0);
+  return absl::OkStatus();
+}
+
+absl::Status WaitAof(Call& call) {
+  const std::optional<int64_t> local = ReadInteger(call, call.arguments[1]);
+  if (!local) return absl::OkStatus();
+  if (*local != 0 && *local != 1) {
+    call.reply.Error("ERR value is out of range, value must between 0 and 1");
+    return absl::OkStatus();
   }
+  if (!ReadCount(call, call.arguments[2]) || !CheckWaitTimeout(call)) return absl::OkStatus();
+  const auto& request_sync = call.host.config.request_sync;
+  // As in Redis, a block or a script doesn't wait.
+  if (request_sync && !call.is_executed) request_sync();
+  call.reply.Array(2);
+  call.reply.Integer(request_sync && call.is_executed ? 0 : 1);
+  call.reply.Integer(0);  // The replicas, as in WAIT.
   return absl::OkStatus();
 }
 

@@ -18,6 +18,8 @@ constexpr std::array kClusterCommand = {
             "Returns the slot of a key", "<key>"},
     Command{"cluster|myid", 2, kStale, 0, 0, 0, ClusterMyId, Group::kCluster, "3.0.0",
             "Returns the ID of this gateway"},
+    Command{"cluster|myshardid", 2, kLocal, 0, 0, 0, ClusterMyId, Group::kCluster, "7.2.0",
+            "Returns the ID of this gateway, because each one is a shard"},
     Command{"cluster|nodes", 2, kStale, 0, 0, 0, ClusterNodes, Group::kCluster, "3.0.0",
             "Returns a line of text for each gateway"},
     Command{"cluster|shards", 2, kStale, 0, 0, 0, ClusterShards, Group::kCluster, "7.0.0",

@@ -37,6 +37,8 @@ Configuration::Configuration()
           {"proto-max-bulk-len", "536870912"},
           {"save", ""},
           {"set-max-intset-entries", "512"},
+          {"set-max-listpack-entries", "128"},
+          {"set-max-listpack-value", "64"},
           {"slowlog-log-slower-than", "10000"},
           {"slowlog-max-len", "128"},
           {"stream-node-max-bytes", "4096"},

@@ -23,9 +23,12 @@ struct Configuration {
   uint32_t event_classes = 0;  // As notify-keyspace-events in `settings` (event_classes.h).
   std::string password;        // This gateway's own one for the user `default`, or empty.
   std::string durability = "L1";
+  uint64_t idle_timeout_ms = 0;  // As `timeout` in `settings`; 0: idle clients stay.
 
   // Turns the sync after each write on or off. Null if that can't be changed.
   std::function<void(bool)> sync_writes;
+  // Requests a sync before the replies of the running batch. Null if each write is always synced.
+  std::function<void()> request_sync;
 };
 
 }  // namespace nokv::command

@@ -10,8 +10,8 @@
 
 namespace nokv::command {
 
-// The Redis version whose behaviour the gateway follows.
-inline constexpr std::string_view kRedisVersion = "7.0.15";
+// The Redis version whose commands the gateway has. script/redis_library.cc has it too.
+inline constexpr std::string_view kRedisVersion = "7.4.0";
 
 // Process figures for INFO.
 struct ProcessFigures {

@@ -196,19 +196,31 @@ absl::Status ZMScore(Call& call) {
 }
 
 absl::Status ZRank(Call& call) {
+  if (call.arguments.size() > 4) {
+    call.reply.Error(
+        fmt::format("ERR wrong number of arguments for '{}' command", call.command->name));
+    return absl::OkStatus();
+  }
+  const bool wants_score = call.arguments.size() == 4;
+  if (wants_score && !IsWord(call.arguments[3], "withscore")) {
+    call.reply.Error(kSyntaxError);
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const std::optional<SortedSet> set, FindSortedSet(call, call.arguments[1]));
   if (!set) return absl::OkStatus();
-  const auto member = call.arguments.subspan(2);
+  const auto member = call.arguments.subspan(2, 1);
   ASSIGN_OR_RETURN(const std::vector<std::optional<double>> scores, set->Scores(member));
   if (!scores[0]) {
-    call.reply.Null();
+    wants_score ? call.reply.NullArray() : call.reply.Null();
     return absl::OkStatus();
   }
   const types::Place place{.score = types::NumberOfScore(*scores[0]),
                            .member = std::string(member[0])};
   ASSIGN_OR_RETURN(const std::vector<uint64_t> ranks, set->CountBefore({&place, 1}));
   const bool is_reverse = call.command->name == "zrevrank";
+  if (wants_score) call.reply.Array(2);
   call.reply.Integer(static_cast<int64_t>(is_reverse ? set->size() - 1 - ranks[0] : ranks[0]));
+  if (wants_score) call.reply.Double(*scores[0]);
   return absl::OkStatus();
 }
 

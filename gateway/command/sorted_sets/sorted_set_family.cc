@@ -59,7 +59,7 @@ constexpr std::array kSortedSetCommands = {
             "Returns the members in a range of scores: an old form of ZRANGE"},
     Command{"zrangestore", -5, kGrow, 1, 2, 1, ZRangeStore, kSortedSet, "6.2.0",
             "Stores the members in a range of ranks, scores or names"},
-    Command{"zrank", 3, kReadFast, 1, 1, 1, ZRank, kSortedSet, "2.0.0",
+    Command{"zrank", -3, kReadFast, 1, 1, 1, ZRank, kSortedSet, "2.0.0",
             "Returns the rank of a member, counted from the lowest score"},
     Command{"zrem", -3, kWriteFast, 1, 1, 1, ZRem, kSortedSet, "1.2.0",
             "Removes members from a sorted set"},
@@ -76,7 +76,7 @@ constexpr std::array kSortedSetCommands = {
             "Returns the members in a range of names, the last one first: an old form of ZRANGE"},
     Command{"zrevrangebyscore", -4, kReadOnly, 1, 1, 1, ZRevRangeByScore, kSortedSet, "2.2.0",
             "Returns the members in a range of scores, the last one first: an old form of ZRANGE"},
-    Command{"zrevrank", 3, kReadFast, 1, 1, 1, ZRank, kSortedSet, "2.0.0",
+    Command{"zrevrank", -3, kReadFast, 1, 1, 1, ZRank, kSortedSet, "2.0.0",
             "Returns the rank of a member, counted from the highest score"},
     Command{
         "zscan", -3, kReadOnly, 1, 1, 1, ZScan, kSortedSet, "2.8.0",

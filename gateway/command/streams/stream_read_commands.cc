@@ -169,6 +169,16 @@ std::optional<ReadPlace> ReadPlaceOf(Call& call, const StreamRequest& request, c
   return ReadPlace{.after = *id, .is_new = request.has_group && *id == types::kLastStreamId};
 }
 
+// Returns the place of the ID `+`: before the last entry, which need not have `last_id`.
+absl::StatusOr<ReadPlace> PlaceOfLastEntry(Stream& stream) {
+  ReadPlace place;
+  RETURN_IF_ERROR(stream.Visit({.is_reverse = true, .count = 1}, [&](const StreamEntry& entry) {
+    place.after = types::Before(entry.id).value_or(types::kFirstStreamId);
+    return false;
+  }));
+  return place;
+}
+
 // Checks all streams and finds out where to read them. Empty after an error reply.
 absl::StatusOr<std::vector<ReadPlace>> FindPlaces(Call& call, const StreamRequest& request) {
   std::vector<ReadPlace> places;
@@ -186,8 +196,13 @@ absl::StatusOr<std::vector<ReadPlace>> FindPlaces(Call& call, const StreamReques
         return std::vector<ReadPlace>();
       }
     }
-    const std::optional<ReadPlace> place = ReadPlaceOf(
-        call, request, *stream, call.arguments[request.first_key + request.streams + i]);
+    const std::string_view text = call.arguments[request.first_key + request.streams + i];
+    std::optional<ReadPlace> place;
+    if (!request.has_group && Printed(text) == "+") {
+      ASSIGN_OR_RETURN(place, PlaceOfLastEntry(*stream));
+    } else {
+      place = ReadPlaceOf(call, request, *stream, text);
+    }
     if (!place) return std::vector<ReadPlace>();
     places.push_back(*place);
   }
@@ -334,9 +349,9 @@ absl::Status ReadHistory(Call& call, const StreamRequest& request, std::string_v
   return stream->StoreQuietly();
 }
 
-// Lets the client wait for new entries, after which the command runs again. Each `$` in it is
-// replaced by the present last ID of its stream, so that the command finds the entries that were
-// added meanwhile.
+// Lets the client wait for new entries, after which the command runs again. Each `$` and `+` in it
+// is replaced by the ID that it means now, so that the command finds the entries that were added
+// meanwhile.
 void WaitForEntries(Call& call, const StreamRequest& request,
                     const std::vector<ReadPlace>& places) {
   call.wait = KeyWait{.type = backend::ObjectType::kStream,
@@ -345,7 +360,8 @@ void WaitForEntries(Call& call, const StreamRequest& request,
   if (request.has_group) call.wait->group = request.group;
   for (size_t i = 0; i < request.streams; ++i) {
     const size_t place = request.first_key + request.streams + i;
-    if (Printed(call.arguments[place]) != "$") continue;
+    const std::string_view text = Printed(call.arguments[place]);
+    if (text != "$" && text != "+") continue;
     call.wait->new_words.emplace_back(place, types::ToText(places[i].after));
   }
 }
