@@ -14,7 +14,7 @@ namespace {
 // Don't use a shorter time, because each check counts the files of the database.
 constexpr absl::Duration kLookPeriod = absl::Seconds(5);
 
-// The part of --memory that caches small rows. The engine gets the rest.
+// The part of --memory for small rows and the usage of keys. The engine gets the rest.
 uint64_t RowCacheBytes(const Settings& settings) {
   constexpr uint64_t kMemoryBytesMin = 1 << 20;
   return settings.memory_bytes < kMemoryBytesMin ? 0 : settings.memory_bytes / 8;
@@ -129,6 +129,7 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
   const auto scrub =
       daemon::Scrub::Start(*db->integrity(), settings.workdir, settings.scrub_interval);
   service.scrub = scrub.get();
+  service.size_limit = &backend->size_limit();
   if (settings.durability == Durability::kProcess) {
     service.request_sync = [&backend] { backend->RequestSync(); };
     service.sync_writes = [&backend](bool each) {

@@ -3,6 +3,7 @@
 #include "cmd/nokv-redis/modes.h"
 #include "engine/base/machine_memory.h"
 #include "engine/vfs/file_system.h"
+#include "gateway/command/host/limit_settings.h"
 #include "gateway/server/memory_plan.h"
 #include "lib/hot/write_limit.h"
 #include "lib/net/socket/listener.h"
@@ -36,6 +37,8 @@ struct Words {
   std::string metrics_address;
   std::string durability = "L1";
   std::string memory;
+  std::string maxmemory = "0";
+  std::string maxmemory_policy = "noeviction";
   std::string scrub_interval;
   std::string password;
   std::string password_file;
@@ -94,6 +97,20 @@ void DescribeDiscovery(CLI::App& app, Words& words) {
                "of this gateway");
 }
 
+void DescribeLimit(CLI::App& app, Words& words) {
+  app.add_option("--maxmemory", words.maxmemory,
+                 "Limit for the data of an embedded database. The data is on disk, so the limit "
+                 "may exceed --memory. 0 for no limit")
+      ->type_name("BYTES")
+      ->envname("NOKV_MAXMEMORY");
+  app.add_option(
+         "--maxmemory-policy", words.maxmemory_policy,
+         "Keys to evict at that limit: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, "
+         "volatile-lfu, volatile-random or volatile-ttl. With noeviction, writes fail instead")
+      ->type_name("POLICY")
+      ->envname("NOKV_MAXMEMORY_POLICY");
+}
+
 void DescribeSecurity(CLI::App& app, Words& words) {
   app.add_option("--requirepass-file", words.password_file,
                  "File with the password that clients must send with AUTH")
@@ -135,6 +152,7 @@ void Describe(CLI::App& app, Words& words) {
          "--scrub-interval", words.scrub_interval,
          "Interval of the scrub, which checks all files for damage; inf: never. Default: 168h")
       ->type_name("TIME");
+  DescribeLimit(app, words);
   DescribeSecurity(app, words);
   app.add_flag("--no-io-uring", words.avoids_io_uring,
                "Use one system call for each read and write of a socket");
@@ -254,6 +272,23 @@ absl::StatusOr<std::string> RdbFileOf(const CLI::App& app, const Words& words, b
       path.substr(path.starts_with("./") ? path.find_first_not_of('/', 1) : 0));
 }
 
+absl::Status ReadLimit(const Words& words, Settings& settings) {
+  const absl::StatusOr<uint64_t> bytes = daemon::ParseBytes(words.maxmemory);
+  if (!bytes.ok()) return InvalidArgumentError("--maxmemory {}", StdView(bytes.status().message()));
+  const auto policy = command::ParseEvictionPolicy(words.maxmemory_policy);
+  if (!policy.ok()) {
+    return InvalidArgumentError("--maxmemory-policy {}: {}", words.maxmemory_policy,
+                                StdView(policy.status().message()));
+  }
+  if (settings.cluster && (*bytes != 0 || policy->order != backend::EvictionOrder::kNone)) {
+    return InvalidArgumentError("remove --maxmemory and --maxmemory-policy; {}",
+                                command::kWhyClustersDontEvict);
+  }
+  settings.data_bytes_max = *bytes;
+  settings.eviction_policy = policy->name;
+  return absl::OkStatus();
+}
+
 void FitLimitsTo(uint64_t memory_limit, Settings& settings) {
   const server::MemoryPlan plan = server::PlanMemory(
       {.limit_bytes = memory_limit, .backend_bytes = settings.memory_bytes}, settings.server);
@@ -327,6 +362,7 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
     memory_limit = std::exchange(settings.memory_bytes, settings.memory_bytes / 2);
   }
   FitLimitsTo(memory_limit, settings);
+  RETURN_IF_ERROR(ReadLimit(words, settings));
   if (!words.metrics_address.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_address));
   }

@@ -36,6 +36,8 @@ struct Settings {
   std::optional<net::Address> metrics_address;
   Durability durability = Durability::kProcess;
   uint64_t memory_bytes = 512ull << 20;
+  uint64_t data_bytes_max = 0;  // 0: no limit.
+  std::string eviction_policy = "noeviction";
   size_t script_bytes_max = 256 << 20;  // Memory of one Lua script.
   size_t transactions_max = 8192;
   command::MemoryLimits command_limits = {};

@@ -111,6 +111,13 @@ void AddKeyspace(const Sources& sources, Families& out) {
     AddValue(keys, Number(sources.backend.Counts(i).keys), {{"database", std::to_string(i)}});
   }
   out.push_back(std::move(keys));
+  const backend::LimitFigures limit = sources.size_limit->figures();
+  out.push_back(Counter({"nokv_gateway_evicted_keys_total", "Keys removed because of maxmemory"},
+                        Number(limit.evicted_keys)));
+  out.push_back(Gauge({"nokv_gateway_maxmemory_bytes", "Limit for the data; 0 for none"},
+                      Number(limit.bytes_max)));
+  out.push_back(Gauge({"nokv_gateway_maxmemory_used_bytes", "Size of the data; 0 without a limit"},
+                      Number(limit.used_bytes)));
 }
 
 void AddSaves(const command::Statistics& statistics, Families& out) {

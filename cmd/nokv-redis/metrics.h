@@ -7,6 +7,7 @@
 #include "engine/base/health.h"
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
+#include "gateway/backend/eviction/size_limit.h"
 #include "gateway/clients/statistics.h"
 #include "gateway/command/key_traffic.h"
 #include "ops/daemon/scrub.h"
@@ -33,6 +34,7 @@ struct Sources {
   const command::KeyTraffic* key_traffic;
   const std::atomic<uint64_t>* last_backup_ms;
   const daemon::Scrub* scrub;
+  const backend::SizeLimit* size_limit;                                    // Null for a cluster.
   std::function<std::vector<prometheus::MetricFamily>()> cluster_metrics;  // Only for a cluster.
 };
 

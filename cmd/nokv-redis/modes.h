@@ -56,6 +56,7 @@ struct Service {
   std::function<std::shared_ptr<void>(server::Server& server, command::Host& host)> join = {};
   const std::atomic<uint64_t>* last_backup_ms = nullptr;  // For the metrics. Null for a cluster.
   const daemon::Scrub* scrub = nullptr;                   // Null for a cluster.
+  backend::SizeLimit* size_limit = nullptr;               // Null for a cluster.
   std::function<std::vector<prometheus::MetricFamily>()> cluster_metrics = {};
 };
 

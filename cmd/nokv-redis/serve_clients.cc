@@ -4,6 +4,7 @@
 #include "cmd/nokv-redis/process_figures.h"
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
+#include "gateway/command/host/limit_settings.h"
 #include "gateway/command/key_traffic.h"
 #include "gateway/server/server.h"
 #include "ops/daemon/admin_server.h"
@@ -47,6 +48,10 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.config.settings["maxclients"] = std::to_string(limits.clients_max);
   host.config.settings["maxmemory-clients"] = std::to_string(limits.clients_bytes_max);
   host.config.settings["proto-max-bulk-len"] = std::to_string(limits.argument_bytes_max);
+  host.config.settings["maxmemory"] = std::to_string(settings.data_bytes_max);
+  host.config.settings["maxmemory-policy"] = settings.eviction_policy;
+  host.size_limit = service.size_limit;
+  command::ApplyLimitSettings(host);
 }
 
 command::GatewayCard OwnCard(const Settings& settings, const command::Host& host) {
@@ -125,6 +130,7 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
                          .key_traffic = host.key_traffic,
                          .last_backup_ms = service.last_backup_ms,
                          .scrub = service.scrub,
+                         .size_limit = service.size_limit,
                          .cluster_metrics = service.cluster_metrics});
   std::atomic<bool> is_stopping = false;
   std::optional<Dashboard> dashboard;

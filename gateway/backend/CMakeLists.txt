@@ -16,6 +16,8 @@ if(TARGET nokv::engine)
   nokv_library(gateway_backend
     SOURCES dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
       pending_records.cc row_cache.cc embedded_snapshot.cc embedded_user_store.cc
+      eviction/data_size.cc eviction/evictor.cc eviction/key_sampler.cc eviction/usage_table.cc
+      eviction/victims.cc
     DEPS nokv::engine nokv::gateway_keys nokv::users
     PRIVATE_DEPS PkgConfig::XXHASH)
   target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)

@@ -86,6 +86,9 @@ class CommandBatch {
   // is durable.
   virtual void NoteExpired(int /*database*/, std::string_view /*key*/) {}
 
+  // Reports a key that the backend has evicted, before any command of the batch has run.
+  virtual void NoteEvicted(int /*database*/, std::string_view /*key*/) {}
+
   // Reports that the reply of command `index` is final, and how long it took with its waits. Only
   // backends whose batches overlap call this.
   virtual void NoteDone(size_t /*index*/, uint64_t /*nanos*/) {}

@@ -1,5 +1,6 @@
 #include "gateway/backend/dropped_collections.h"
 
+#include "gateway/backend/eviction/evictor.h"
 #include "gateway/backend/key_encoding.h"
 
 #include <memory>
@@ -70,7 +71,7 @@ absl::Status DroppedCollections::Remove(size_t records_max) {
     RETURN_IF_ERROR(records->status());
     batch.Delete(CollectionKey(kDroppedSpace, collection));
   }
-  RETURN_IF_ERROR(db_.Write(batch));
+  RETURN_IF_ERROR(evictor_.Write(batch, [&] { return db_.Write(batch); }));
   waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(count));
   return absl::OkStatus();
 }

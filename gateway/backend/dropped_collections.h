@@ -17,9 +17,11 @@
 
 namespace nokv::backend {
 
+class Evictor;
+
 class DroppedCollections {
  public:
-  explicit DroppedCollections(DB& db) : db_(db) {}
+  DroppedCollections(DB& db, Evictor& evictor) : db_(db), evictor_(evictor) {}
 
   // Call this if an earlier run of the process may have left notes.
   void ExpectNotes() { has_more_ = true; }
@@ -38,6 +40,7 @@ class DroppedCollections {
   static size_t AddRemoval(const Collection& collection, Iterator& records, WriteBatch* batch);
 
   DB& db_;
+  Evictor& evictor_;
   std::deque<Collection> waiting_;
   bool has_more_ = false;  // There may be notes that are not in waiting_.
 };

@@ -96,6 +96,8 @@ void EmbeddedBackend::Execute(CommandBatch& commands, std::function<void()> done
   if (!dropped_.empty()) RemoveDropped(commands.size() == 0);
   running_ = &commands;
   changes_.set_notes_expired(commands.wants_expired_keys());
+  rows_.Resize(evictor_.is_on() ? cache_bytes_ / 2 : cache_bytes_);
+  if (evictor_.is_on()) evictor_.MakeRoom(*this);
   if (!RunTogether(&commands).ok()) {
     // First remove only the expired keys, because that frees space on a full disk.
     if (!RunTogether(nullptr).ok()) {
@@ -207,15 +209,49 @@ absl::Status EmbeddedBackend::WriteChanges() {
   changes_.Build(&batch_);
   if (batch_.empty()) return absl::OkStatus();
   const WriteOptions options{.durability = durability_};
-  absl::Status status = rows_.Write(batch_, options);
+  absl::Status status = WriteRows(options);
   if (!absl::IsResourceExhausted(status)) return status;
   if (!changes_.only_removes()) {
     if (!changes_.only_expires()) return status;
-    return rows_.Write(batch_, {.durability = durability_, .only_replaces = true});
+    return WriteRows({.durability = durability_, .only_replaces = true});
   }
   // A full disk accepts deletions, but not the new counts.
   changes_.Build(&batch_, BatchKind::kOnlyDeletes);
-  return rows_.Write(batch_, options);
+  return WriteRows(options);
+}
+
+absl::Status EmbeddedBackend::WriteRows(const WriteOptions& options) {
+  return evictor_.Write(batch_, [&] { return rows_.Write(batch_, options); });
+}
+
+KeyCounts EmbeddedBackend::ClientKeys() const {
+  KeyCounts sum{.expiring = ExpiringKeys()};
+  for (const KeyCounts& counts : std::span(counts_).first(kDatabases)) sum.keys += counts.keys;
+  return sum;
+}
+
+absl::StatusOr<bool> EmbeddedBackend::RemoveGarbage() {
+  if (dropped_.empty()) return false;
+  RETURN_IF_ERROR(dropped_.Remove(kDroppedRecordsPerRound));
+  return true;
+}
+
+absl::StatusOr<uint64_t> EmbeddedBackend::Evict(std::span<const DecodedKey> keys) {
+  changes_.Begin(clock_.WallMillis(), counts_, stored_counts_);
+  uses_.clear();
+  for (const DecodedKey& key : keys) {
+    uses_.push_back({.database = key.database, .key = key.key, .wants_value = false});
+  }
+  RETURN_IF_ERROR(changes_.Fetch(uses_));
+  std::vector<const DecodedKey*> evicted;
+  for (const DecodedKey& key : keys) {
+    ASSIGN_OR_RETURN(const bool was_live, changes_.Remove(key.database, key.key));
+    if (was_live) evicted.push_back(&key);
+  }
+  RETURN_IF_ERROR(Commit());
+  for (const DecodedKey* const key : evicted) running_->NoteEvicted(key->database, key->key);
+  expired_keys_.fetch_add(keys.size() - evicted.size(), std::memory_order_relaxed);
+  return evicted.size();
 }
 
 // Removes records of dropped collections, more than the commands create. Otherwise they would pile

@@ -13,6 +13,7 @@
 #include "engine/db.h"
 #include "gateway/backend/backend.h"
 #include "gateway/backend/dropped_collections.h"
+#include "gateway/backend/eviction/evictor.h"
 #include "gateway/backend/pending_changes.h"
 #include "gateway/backend/row_cache.h"
 
@@ -24,16 +25,19 @@
 
 namespace nokv::backend {
 
-class EmbeddedBackend final : public Backend {
+class EmbeddedBackend final : public Backend, private Evictable {
  public:
   // `db` and `clock` must outlive the backend. Returns Unimplemented if a newer version wrote the
   // keyspace, DataLoss if the keyspace is damaged. `cache_bytes` is the memory for a RowCache.
+  // While the size limit is on, it takes half of that.
   static absl::StatusOr<std::unique_ptr<EmbeddedBackend>> Create(DB& db, Clock& clock,
                                                                  uint64_t cache_bytes = 0);
 
   void Execute(CommandBatch& commands, std::function<void()> done) override;
 
-  bool is_behind() const override { return is_behind_; }
+  bool is_behind() const override { return evictor_.is_behind() || is_behind_; }
+
+  SizeLimit& size_limit() { return evictor_; }
 
   // Sets the durability of later writes. The database's options may require a higher one.
   void set_durability(Durability durability) { durability_ = durability; }
@@ -61,7 +65,13 @@ class EmbeddedBackend final : public Backend {
 
  private:
   EmbeddedBackend(DB& db, Clock& clock, uint64_t cache_bytes)
-      : db_(db), clock_(clock), rows_(db, cache_bytes), changes_(db, rows_, clock), dropped_(db) {}
+      : db_(db),
+        clock_(clock),
+        cache_bytes_(cache_bytes),
+        evictor_(db, clock, cache_bytes / 2),
+        rows_(db, cache_bytes),
+        changes_(db, rows_, clock),
+        dropped_(db, evictor_) {}
 
   absl::Status Load();
   absl::Status LoadFormat();
@@ -73,8 +83,13 @@ class EmbeddedBackend final : public Backend {
   void Sync(CommandBatch& commands);
   void ReportExpired();
   absl::Status WriteChanges();
+  absl::Status WriteRows(const WriteOptions& options);
   void PublishCounts();
   void RemoveDropped(bool is_idle);
+
+  KeyCounts ClientKeys() const override;
+  absl::StatusOr<bool> RemoveGarbage() override;
+  absl::StatusOr<uint64_t> Evict(std::span<const DecodedKey> keys) override;
 
   // How many expired keys may be removed before a batch with this number of commands.
   uint64_t ExpiredKeysMax(size_t commands) const;
@@ -88,6 +103,8 @@ class EmbeddedBackend final : public Backend {
   Clock& clock_;
   Durability durability_ = Durability::kProcess;
   bool is_sync_requested_ = false;
+  const uint64_t cache_bytes_;
+  Evictor evictor_;
   RowCache rows_;
   PendingChanges changes_;
   CommandBatch* running_ = nullptr;  // The batch that Execute() runs.

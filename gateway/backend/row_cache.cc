@@ -75,7 +75,10 @@ struct RowCache::Row {
   bool has_value;
 };
 
-RowCache::RowCache(DB& db, uint64_t size_bytes) : db_(db) {
+void RowCache::Resize(uint64_t size_bytes) {
+  if (std::exchange(size_bytes_, size_bytes) == size_bytes) return;
+  memory_.reset();
+  oldest_ = end_ = batch_end_ = 0;
   if (size_bytes < kCacheBytesMin) return;
   size_bytes = std::min(size_bytes, kCacheBytesMax);
   memory_ = ZeroedMemory::Allocate(size_bytes);

@@ -33,7 +33,10 @@ class RowCache {
 
   // Uses at most `size_bytes` of memory. Remembers nothing if that is less than 16 KiB, or if the
   // system refuses the memory.
-  RowCache(DB& db, uint64_t size_bytes);
+  RowCache(DB& db, uint64_t size_bytes) : db_(db) { Resize(size_bytes); }
+
+  // Forgets all rows if the size changes. Call this only between batches.
+  void Resize(uint64_t size_bytes);
 
   // Begins a batch. `now_ms` is the time in Unix milliseconds.
   void Begin(uint64_t now_ms);
@@ -75,6 +78,7 @@ class RowCache {
   void Clear() { oldest_ = end_; }
 
   DB& db_;
+  uint64_t size_bytes_ = 0;
   std::unique_ptr<ZeroedMemory> memory_;  // Null if the cache is off.
   Bucket* buckets_ = nullptr;
   uint64_t bucket_mask_ = 0;

@@ -246,7 +246,7 @@ TEST_CASE("INFO, CONFIG and TIME tell about the server", "[command]") {
   CHECK(client({"INFO", "nothing"}) == "$0\r\n\r\n");
   CHECK(client({"INFO", "replication"}).find("redis_version") == std::string::npos);
   CHECK(client({"CONFIG", "GET", "save"}) == "*2\r\n$4\r\nsave\r\n$0\r\n\r\n");
-  CHECK(client({"CONFIG", "GET", "MAXMEMORY*", "save"}).starts_with("*6\r\n"));
+  CHECK(client({"CONFIG", "GET", "MAXMEMORY*", "save"}).starts_with("*8\r\n"));
   CHECK(client({"CONFIG", "SET", "save", "1 1"}) == kOk);
   CHECK(client({"CONFIG", "SET", "foo", "bar"}) ==
         "-ERR Unknown option or number of arguments for CONFIG SET - 'foo'\r\n");

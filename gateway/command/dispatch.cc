@@ -10,6 +10,7 @@
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
 #include "gateway/command/key_traffic.h"
+#include "gateway/command/key_usage.h"
 #include "gateway/command/referrals.h"
 #include "gateway/command/shown_words.h"
 #include "gateway/command/trace.h"
@@ -137,6 +138,18 @@ bool AdmitWrites(Call& call, const Command& command) {
   return false;
 }
 
+// Replies with an error and returns false if the command may add data, but there is no room.
+bool CheckHasRoom(Call& call, const Command& command) {
+  if (!call.host.is_full() || call.is_repeated) return true;
+  uint32_t flags = command.flags;
+  if (command.handler == Exec && call.session.block != nullptr) {
+    for (const QueuedCommand& queued : call.session.block->commands) flags |= queued.command->flags;
+  }
+  if ((flags & kDenyOom) == 0) return true;
+  Reject(call, command, kOutOfMemory);
+  return false;
+}
+
 // Replies with MOVED and returns true if the client must send the command to another gateway.
 bool Redirect(Call& call, const Command& command) {
   if (!call.host.is_in_cluster_mode()) return false;
@@ -229,7 +242,8 @@ bool CheckKeysFit(Call& call, const Command& command) {
 
 absl::Status Dispatch(Call& call) {
   const Command* const command = Resolve(call);
-  if (command == nullptr || !CheckKeysFit(call, *command) || Redirect(call, *command)) {
+  if (command == nullptr || !CheckKeysFit(call, *command) || Redirect(call, *command) ||
+      !CheckHasRoom(call, *command)) {
     if (call.session.block != nullptr) call.session.block->is_refused = true;
     return absl::OkStatus();
   }
@@ -256,8 +270,8 @@ absl::Status RunHandler(Call& call) {
                                 call.command->group == Group::kScripting;
     if (may_be_audited && (call.command->flags & kCountsKeys) == 0) AuditCommand(call);
   }
-  if (call.trace != nullptr) return RunTraced(call);
-  return RunCommand(call);
+  RETURN_IF_ERROR(call.trace != nullptr ? RunTraced(call) : RunCommand(call));
+  return call.host.tracks_usage() ? TouchKeys(call) : absl::OkStatus();
 }
 
 }  // namespace nokv::command

@@ -7,6 +7,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/random.h"
 #include "gateway/backend/backend.h"
+#include "gateway/backend/eviction/size_limit.h"
 #include "gateway/clients/statistics.h"
 #include "gateway/command/host/access.h"
 #include "gateway/command/host/client_registry.h"
@@ -39,6 +40,16 @@ struct Host {
   // Returns true if the gateway appears to its clients as a node of Redis Cluster.
   bool is_in_cluster_mode() const { return membership.own().is_in_cluster_mode; }
 
+  // Returns true if `size_limit` remembers when and how often keys are used.
+  bool tracks_usage() const { return size_limit != nullptr && size_limit->is_on(); }
+
+  // Returns true if commands that add data must fail with kOutOfMemory.
+  bool is_full() const { return size_limit != nullptr && size_limit->is_full(); }
+
+  backend::LimitFigures limit_figures() const {
+    return size_limit == nullptr ? backend::LimitFigures() : size_limit->figures();
+  }
+
   // Call this when the event classes of `config` or `peers` have changed.
   void CombineEventClasses();
 
@@ -60,8 +71,9 @@ struct Host {
   std::atomic<bool> may_be_worse_off = false;
   ScriptState scripting;
   CommandTimes times;
-  KeyTraffic* key_traffic = nullptr;  // Null if the uses of keys are not counted.
-  Saves* saves = nullptr;             // Null if no server writes RDB files.
+  KeyTraffic* key_traffic = nullptr;         // Null if the uses of keys are not counted.
+  backend::SizeLimit* size_limit = nullptr;  // Null for a cluster.
+  Saves* saves = nullptr;                    // Null if no server writes RDB files.
 
   // The keyspace events that are sent: those of `config` and `peers` together (event_classes.h).
   uint32_t event_classes = 0;

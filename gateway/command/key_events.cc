@@ -401,20 +401,21 @@ void NoteUnknownChange(Host& host) {
   host.messages.unknown_change_ends_ms = host.now_ms() + kChangeMs;
 }
 
-void NoteExpiredKey(Host& host, int database, std::string_view key) {
+void NoteRemovedKey(Host& host, uint32_t cause, int database, std::string_view key) {
   if (host.notes_changes()) {
     host.messages.outbox.AddFirst(
         {.kind = Topic::kChangedKey, .channel = std::string(key), .payload = {}});
   }
-  if ((host.event_classes & kExpiredEvent) == 0) return;
+  if ((host.event_classes & cause) == 0) return;
+  const std::string_view name = cause == kEvictedEvent ? "evicted" : "expired";
   const auto send = [&host](const std::string& channel, std::string_view payload) {
     if (host.messages.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
     host.messages.outbox.AddFirst({.channel = channel, .payload = std::string(payload)});
   };
   if ((host.event_classes & kKeyspaceChannel) != 0) {
-    send(KeyspaceChannel(database, key), "expired");
+    send(KeyspaceChannel(database, key), name);
   }
-  if ((host.event_classes & kKeyeventChannel) != 0) send(KeyeventChannel(database, "expired"), key);
+  if ((host.event_classes & kKeyeventChannel) != 0) send(KeyeventChannel(database, name), key);
 }
 
 }  // namespace nokv::command

@@ -25,7 +25,8 @@ void NoteReads(Call& call);
 // change whose outcome is unknown, because it may still happen.
 void NoteUnknownChange(Host& host);
 
-// Adds the event for an expired key that was removed, and the message for clients that track it.
-void NoteExpiredKey(Host& host, int database, std::string_view key);
+// Adds the event for a key that the backend has removed, and the message for clients that track it.
+// `cause` is kExpiredEvent or kEvictedEvent.
+void NoteRemovedKey(Host& host, uint32_t cause, int database, std::string_view key);
 
 }  // namespace nokv::command

@@ -21,6 +21,8 @@ struct RegisteredFunction {
 
   bool is_read_only() const { return (flags & 1) != 0; }
 
+  bool allows_oom() const { return (flags & 2) != 0; }
+
   // An estimate of the memory that the function needs outside of Lua.
   size_t size_bytes() const { return 100 + name.size() + (description ? description->size() : 0); }
 };

@@ -8,7 +8,7 @@
 
 namespace nokv::script {
 
-// In the order in which FUNCTION LIST shows them. Only the first one has an effect: the others
+// In the order in which FUNCTION LIST shows them. Only the first two have an effect: the others
 // concern situations that don't exist here.
 inline constexpr std::array<std::string_view, 5> kScriptFlags = {
     "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};

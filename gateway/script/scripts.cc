@@ -34,6 +34,7 @@ absl::Status ReadFlags(std::string_view flags, Script* script) {
       return InvalidArgumentError("Unexpected flag in script shebang: {}", flag);
     }
     script->is_read_only |= flag == kScriptFlags[0];
+    script->allows_oom |= flag == kScriptFlags[1];
   }
   return absl::OkStatus();
 }

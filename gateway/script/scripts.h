@@ -23,6 +23,7 @@ struct Script {
   int function = 0;           // The compiled function, for Interpreter::Run().
   bool has_header = false;    // Its first line begins with "#!lua".
   bool is_read_only = false;  // The header has the flag no-writes.
+  bool allows_oom = false;    // It has the flag allow-oom.
   bool is_kept = false;       // By Scripts::Keep().
 };
 

@@ -11,6 +11,7 @@ nokv_library(gateway_server
 nokv_test(gateway_server_test
   SOURCES announcer_test.cc batch_report_test.cc client_batch_test.cc handovers_test.cc
     messages_test.cc migrate_test.cc server_test.cc shared_calls_test.cc tracking_test.cc wakeups_test.cc
+    eviction_test.cc
     client_memory_test.cc exports_test.cc users/user_work_test.cc tls/tls_test.cc
   DEPS nokv::gateway_backend nokv::gateway_server SANITIZE thread)
 if(TARGET gateway_server_test)

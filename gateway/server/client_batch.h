@@ -98,7 +98,11 @@ class ClientBatch final : public backend::CommandBatch {
   }
 
   void NoteExpired(int database, std::string_view key) override {
-    command::NoteExpiredKey(host_, database, key);
+    command::NoteRemovedKey(host_, command::kExpiredEvent, database, key);
+  }
+
+  void NoteEvicted(int database, std::string_view key) override {
+    command::NoteRemovedKey(host_, command::kEvictedEvent, database, key);
   }
 
   void NameKeys(size_t index, std::vector<backend::KeyUse>* keys) const override;

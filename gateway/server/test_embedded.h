@@ -22,6 +22,8 @@ class EmbeddedServer {
 
   EmbeddedServer() { Begin(); }
 
+  explicit EmbeddedServer(uint64_t reserve_bytes) : storage(reserve_bytes) { Begin(); }
+
   // Simulates a kill and a restart of the process. All clients are new.
   void Reopen() {
     commands_.reset();
@@ -69,6 +71,7 @@ class EmbeddedServer {
   void Begin() {
     sessions_.clear();
     host_.emplace(storage.clock, *storage.backend);
+    host_->size_limit = &storage.backend->size_limit();
     commands_.emplace(*host_);
   }
 

@@ -96,7 +96,7 @@ absl::Status AddClients(Call& call, std::string& out) {
 }
 
 // Reports the memory that the process has from the system as used. How much of it has data is
-// unknown.
+// unknown. With `maxmemory`, reports the size of the data instead, because tools compare the two.
 absl::Status AddMemory(Call& call, std::string& out) {
   const ProcessFigures figures = call.host.process.figures();
   const script::Scripts* const scripts = call.host.scripting.scripts.get();
@@ -108,9 +108,11 @@ absl::Status AddMemory(Call& call, std::string& out) {
   for (const auto& [id, session] : call.host.clients.sessions)
     client_bytes += session->output.capacity();
   const uint64_t overhead = std::min(figures.memory_bytes, script_bytes + client_bytes);
-  const uint64_t data = figures.memory_bytes - overhead;
+  const backend::LimitFigures limit = call.host.limit_figures();
+  const uint64_t used = limit.bytes_max != 0 ? limit.used_bytes : figures.memory_bytes;
+  const uint64_t data = limit.bytes_max != 0 ? used : used - overhead;
   out += "# Memory\r\n";
-  AddBytes(out, "used_memory", figures.memory_bytes);
+  AddBytes(out, "used_memory", used);
   AddBytes(out, "used_memory_rss", figures.memory_bytes);
   AddBytes(out, "used_memory_peak", figures.memory_peak_bytes);
   AddLine(out, "used_memory_peak_perc",
@@ -120,10 +122,9 @@ absl::Status AddMemory(Call& call, std::string& out) {
   AddLine(out, "used_memory_overhead", overhead);
   AddLine(out, "used_memory_startup", 0);
   AddLine(out, "used_memory_dataset", data);
-  AddLine(
-      out, "used_memory_dataset_perc",
-      fmt::format("{:.2f}%", 100.0 * static_cast<double>(data) /
-                                 static_cast<double>(std::max<uint64_t>(figures.memory_bytes, 1))));
+  AddLine(out, "used_memory_dataset_perc",
+          fmt::format("{:.2f}%", 100.0 * static_cast<double>(data) /
+                                     static_cast<double>(std::max<uint64_t>(used, 1))));
   AddLine(out, "allocator_allocated", figures.memory_bytes);
   AddLine(out, "allocator_active", figures.memory_bytes);
   AddLine(out, "allocator_resident", figures.memory_bytes);
@@ -139,8 +140,9 @@ absl::Status AddMemory(Call& call, std::string& out) {
           functions == nullptr ? 0 : functions->libraries().all().size());
   AddLine(out, "number_of_cached_scripts", scripts == nullptr ? 0 : scripts->size());
   AddBytes(out, "total_system_memory", figures.system_memory_bytes);
-  AddBytes(out, "maxmemory", 0);
-  AddLine(out, "maxmemory_policy", "noeviction");
+  AddBytes(out, "maxmemory", limit.bytes_max);
+  AddLine(out, "maxmemory_policy", call.host.config.settings.at("maxmemory-policy"));
+  if (limit.bytes_max != 0) AddLine(out, "maxmemory_counting", limit.is_counting ? 1 : 0);
   for (const std::string_view name :
        {"allocator_frag", "allocator_rss", "rss_overhead", "mem_fragmentation"}) {
     AddLine(out, fmt::format("{}_ratio", name), "1.00");
@@ -210,8 +212,12 @@ absl::Status AddStats(Call& call, std::string& out) {
           call.host.backend.expired_keys() - call.host.process.expired_keys_at_reset);
   AddZeros(out,
            "expired_stale_perc expired_time_cap_reached_count expire_cycle_cpu_milliseconds "
-           "evicted_keys evicted_clients total_eviction_exceeded_time "
-           "current_eviction_exceeded_time");
+           "evicted_clients");
+  const backend::LimitFigures limit = call.host.limit_figures();
+  AddLine(out, "evicted_keys", limit.evicted_keys - call.host.process.evicted_keys_at_reset);
+  AddLine(out, "total_eviction_exceeded_time",
+          limit.total_exceeded_ms - call.host.process.exceeded_ms_at_reset);
+  AddLine(out, "current_eviction_exceeded_time", limit.exceeded_ms);
   AddLine(out, "keyspace_hits", statistics.keyspace_hits.since_reset());
   AddLine(out, "keyspace_misses", statistics.keyspace_misses.since_reset());
   AddLine(out, "pubsub_channels", call.host.messages.subscriptions.names(Topic::kChannel));

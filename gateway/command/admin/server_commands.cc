@@ -4,6 +4,7 @@
 #include "gateway/command/arguments.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
+#include "gateway/command/host/limit_settings.h"
 #include "gateway/resp/integer.h"
 
 #include <algorithm>
@@ -37,6 +38,9 @@ constexpr auto kNumbers = std::to_array<NumberSetting>({
      [](Host& host, int64_t value) {
        host.times.latency.set_threshold_millis(static_cast<uint64_t>(value));
      }},
+    {"lfu-decay-time", 0, INT32_MAX, [](Host&, int64_t) {}},  // These three: ApplyLimitSettings().
+    {"lfu-log-factor", 0, INT32_MAX, [](Host&, int64_t) {}},
+    {"maxmemory-samples", 1, INT32_MAX, [](Host&, int64_t) {}},
     {"slowlog-log-slower-than", -1, INT64_MAX,
      [](Host& host, int64_t value) { host.times.slow_log.set_threshold_micros(value); }},
     {"slowlog-max-len", 0, INT64_MAX,
@@ -85,6 +89,7 @@ std::string WhyNot(const Host& host, std::string_view name, std::string_view val
   if (IsEncodingLimit(name)) {
     return resp::ParseInteger(value) ? "" : kNoInteger;
   }
+  if (name == "maxmemory" || name == "maxmemory-policy") return WhyNotLimit(host, name, value);
   if (name == "notify-keyspace-events") {
     return ParseEventClasses(value) ? "" : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
   }
@@ -135,6 +140,7 @@ void Apply(Host& host, const std::string& name, std::string_view value) {
     number->apply(host, *resp::ParseInteger(value));
   }
   host.config.settings[name] = value;
+  if (name.starts_with("maxmemory") || name.starts_with("lfu-")) ApplyLimitSettings(host);
 }
 
 // Returns true if the call has SYNC, ASYNC or no argument. All three mean the same, because the
@@ -216,6 +222,9 @@ absl::Status ConfigSet(Call& call) {
 absl::Status ConfigResetStat(Call& call) {
   call.host.statistics.Reset();
   call.host.process.expired_keys_at_reset = call.host.backend.expired_keys();
+  const backend::LimitFigures limit = call.host.limit_figures();
+  call.host.process.evicted_keys_at_reset = limit.evicted_keys;
+  call.host.process.exceeded_ms_at_reset = limit.total_exceeded_ms;
   call.reply.Ok();
   return absl::OkStatus();
 }

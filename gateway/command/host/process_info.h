@@ -31,6 +31,8 @@ struct ProcessInfo {
   std::string run_id = std::string(40, '0');  // New at each start of the process.
   uint64_t started_ms = 0;                    // Monotonic, like the times in Session.
   uint64_t expired_keys_at_reset = 0;         // At the last CONFIG RESETSTAT.
+  uint64_t evicted_keys_at_reset = 0;
+  uint64_t exceeded_ms_at_reset = 0;
   std::function<ProcessFigures()> figures = [] { return ProcessFigures(); };
 
   // The allocator's own report, as text, and a function that returns unused memory to the system.

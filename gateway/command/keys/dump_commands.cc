@@ -28,7 +28,6 @@ namespace {
 struct RestoreOptions {
   bool replaces = false;
   bool has_absolute_time = false;
-  // IDLETIME and FREQ are checked as in Redis, but have no effect.
   std::optional<int64_t> idle_seconds = {};
   std::optional<int64_t> frequency = {};
 };
@@ -63,6 +62,12 @@ std::optional<RestoreOptions> ReadRestoreOptions(Call& call) {
     }
   }
   return options;
+}
+
+backend::KeyUsage RestoredUsage(const RestoreOptions& options) {
+  const int64_t idle_seconds = std::min<int64_t>(options.idle_seconds.value_or(0), INT32_MAX);
+  return {.idle_ms = static_cast<uint64_t>(idle_seconds) * 1000,
+          .frequency = static_cast<uint8_t>(options.frequency.value_or(backend::kNewKeyFrequency))};
 }
 
 constexpr std::string_view kBadDumpFormat = "ERR Bad data format";
@@ -234,6 +239,9 @@ absl::Status Restore(Call& call) {
       return absl::OkStatus();
     }
     RETURN_IF_ERROR(stored);
+    if (call.host.tracks_usage()) {
+      call.host.size_limit->SetUsage(call.database, key, RestoredUsage(*options));
+    }
   }
   call.reply.Ok();
   return absl::OkStatus();

@@ -3,6 +3,7 @@
 // Objects are not stored as in Redis. So these commands reply what Redis would reply for an object
 // that was just set.
 #include "gateway/command/handlers.h"
+#include "gateway/command/host.h"
 #include "gateway/command/strings.h"
 #include "gateway/resp/integer.h"
 #include "gateway/types/hash.h"
@@ -52,6 +53,23 @@ std::string_view EncodingName(Call& call, const backend::Object& object) {
   return "unknown";
 }
 
+bool HasLfuPolicy(const Host& host) {
+  return host.tracks_usage() &&
+         host.size_limit->settings().policy.order == backend::EvictionOrder::kLfu;
+}
+
+backend::KeyUsage UsageOfKey(Call& call) {
+  if (!call.host.tracks_usage()) return {};
+  return call.host.size_limit->UsageOf(call.database, call.arguments[2]);
+}
+
+void RefuseForPolicy(Call& call, std::string_view cause) {
+  call.reply.Error(fmt::format(
+      "ERR An LFU maxmemory policy is {} not tracked. Please note that when switching between "
+      "policies at runtime LRU and LFU data will take some time to adjust.",
+      cause));
+}
+
 }  // namespace
 
 absl::Status ObjectEncoding(Call& call) {
@@ -61,15 +79,16 @@ absl::Status ObjectEncoding(Call& call) {
 
 absl::Status ObjectFreq(Call& call) {
   return AnswerObject(call, [&](const backend::Object&) {
-    call.reply.Error(
-        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
-        "that when switching between policies at runtime LRU and LFU data will take some time to "
-        "adjust.");
+    if (HasLfuPolicy(call.host)) return call.reply.Integer(UsageOfKey(call).frequency);
+    RefuseForPolicy(call, "not selected, access frequency");
   });
 }
 
 absl::Status ObjectIdleTime(Call& call) {
-  return AnswerObject(call, [&](const backend::Object&) { call.reply.Integer(0); });
+  return AnswerObject(call, [&](const backend::Object&) {
+    if (HasLfuPolicy(call.host)) return RefuseForPolicy(call, "selected, idle time");
+    call.reply.Integer(static_cast<int64_t>(UsageOfKey(call).idle_ms / 1000));
+  });
 }
 
 absl::Status ObjectRefCount(Call& call) {

@@ -79,7 +79,14 @@ ScriptCalls::ScriptCalls(Call& call, bool is_read_only)
       random_(call.random) {
   session_.id = call.session.id;
   session_.is_authenticated = true;
+  session_.leaves_access_times = call.session.leaves_access_times;
   session_.peer_address = "lua";  // For MONITOR.
+}
+
+bool ScriptCalls::Admit(bool allows_oom) {
+  is_admitted_ = allows_oom || is_read_only_ || !call_.host.is_full();
+  if (!is_admitted_) call_.reply.Error(kOutOfMemory);
+  return is_admitted_;
 }
 
 absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Protocol protocol,
@@ -120,6 +127,11 @@ absl::Status ScriptCalls::Run(std::span<const std::string_view> words, resp::Pro
   if (!CheckScriptMayCall(inner, is_read_only_) || !CheckKeysFit(inner, *command)) {
     return absl::OkStatus();
   }
+  if (!is_admitted_ && (command->flags & kDenyOom) != 0 && call_.host.is_full()) {
+    writer.Error(kOutOfMemory);
+    return absl::OkStatus();
+  }
+  is_admitted_ |= (command->flags & kWrite) != 0;
   RETURN_IF_ERROR(is_dry_run ? RunInDryRun(inner) : RunHandler(inner));
   if (!call_.guess.empty()) ReplaceNils(call_.guess, protocol, reply);
   if (!is_dry_run) {

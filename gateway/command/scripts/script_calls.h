@@ -24,6 +24,10 @@ class ScriptCalls final : public script::CommandRunner {
   // `call` runs the script. With `is_read_only`, commands that may write are refused.
   ScriptCalls(Call& call, bool is_read_only);
 
+  // For a script that declares its flags. Replies with an error and returns false if it may write,
+  // but the data is above `maxmemory`. Otherwise that limit refuses none of its commands.
+  bool Admit(bool allows_oom);
+
   absl::Status Run(std::span<const std::string_view> words, resp::Protocol protocol,
                    std::string* reply) override;
 
@@ -40,6 +44,7 @@ class ScriptCalls final : public script::CommandRunner {
  private:
   Call& call_;
   const bool is_read_only_;
+  bool is_admitted_ = false;  // Also after the first write: a script must not stop halfway.
   const MemoryBudget budget_;
   Session session_;  // SELECT in a script must not change the client's session.
   int database_;

@@ -79,6 +79,7 @@ absl::Status RunScript(Call& call, const EvalKind& kind) {
   }
   if (!MayRunScript(call, deadline)) return absl::OkStatus();
   ScriptCalls calls(call, kind.is_read_only || script->is_read_only);
+  if (script->has_header && !calls.Admit(script->allows_oom)) return absl::OkStatus();
   return ScriptsOf(call.host).Run({.function = script->function,
                                    .name = script->sha,
                                    .keys = call.arguments.subspan(3, *keys),
@@ -107,6 +108,7 @@ absl::Status CallFunction(Call& call, const EvalKind& kind) {
   }
   if (!MayRunScript(call, deadline)) return absl::OkStatus();
   ScriptCalls calls(call, is_read_only);
+  if (!calls.Admit(found.function->allows_oom())) return absl::OkStatus();
   return FunctionsOf(call).Run({.function = found.function->function,
                                 .name = found.function->name,
                                 .keys = call.arguments.subspan(3, *keys),
