@@ -62,6 +62,9 @@ absl::StatusOr<ImportFlags> CompleteImportFlags(const ImportWords& words) {
     return WithHint(InvalidArgumentError("the source is missing"),
                     "add --rdb FILE or --from redis://HOST:PORT");
   }
+  if (std::count(flags.rdb.begin(), flags.rdb.end(), "-") > 1) {
+    return InvalidArgumentError("--rdb can read only one file from stdin");
+  }
   if (!words.config.empty()) {
     ASSIGN_OR_RETURN(const config::Topology topology,
                      config::LoadFile(vfs::PosixFileSystem(), words.config));
@@ -119,7 +122,8 @@ using ListFile = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 absl::StatusOr<ListFile> OpenUnsupportedList(const ImportWords& words) {
   const std::string& path = words.unsupported_list;
   if (path.empty()) return ListFile(nullptr, std::fclose);
-  if (AreTheSameFile(path, words.rdb == "-" ? "/dev/stdin" : words.rdb)) {
+  for (const std::string& rdb : words.rdb) {
+    if (!AreTheSameFile(path, rdb == "-" ? "/dev/stdin" : rdb)) continue;
     return InvalidArgumentError("--list-unsupported would overwrite the RDB file {}", path);
   }
   ListFile file(std::fopen(path.c_str(), "we"), std::fclose);
@@ -152,12 +156,12 @@ absl::Status RunImport(const ImportWords& words) {
 
 void AddImportSources(CLI::App& command, ImportWords& words) {
   CLI::Option* const rdb =
-      command.add_option("--rdb", words.rdb, "RDB file of Redis or Valkey; - for stdin")
+      command.add_option("--rdb", words.rdb, "RDB files of Redis or Valkey, one for each master; - for stdin")->take_all()
           ->type_name("FILE");
   CLI::Option* const from =
       command
           .add_option("--from", words.from,
-                      "Running Redis or Valkey: redis://[[USER]:PASSWORD@]HOST[:PORT], or "
+                      "Running Redis or Valkey, or any node of their cluster: redis://[[USER]:PASSWORD@]HOST[:PORT], or "
                       "rediss:// for TLS")
           ->type_name("URL")
           ->excludes(rdb);

@@ -10,11 +10,12 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace nokv::cli {
 
 struct ImportFlags : CommonFlags {
-  std::string rdb;          // A file, or "-" for stdin.
+  std::vector<std::string> rdb;  // Files, or "-" for stdin.
   std::string from;         // redis://[[USER]:PASSWORD@]HOST[:PORT]
   std::string from_tls_ca;  // These three are for rediss://.
   std::string from_tls_cert;

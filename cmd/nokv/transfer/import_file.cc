@@ -1,9 +1,10 @@
-// `nokv import --rdb`: stores an RDB file in a new directory or an empty cluster.
+// `nokv import --rdb`: stores RDB files in a new directory or an empty cluster.
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/cluster_target.h"
 #include "cmd/nokv/transfer/import.h"
 #include "cmd/nokv/transfer/import_input.h"
 #include "cmd/nokv/transfer/progress_line.h"
+#include "gateway/rdb/crc64.h"
 #include "ops/backup/embedded/embedded_rows.h"
 #include "ops/backup/embedded/new_directory.h"
 #include "ops/import/rdb/rdb_import.h"
@@ -13,6 +14,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::cli {
 namespace {
@@ -42,13 +44,15 @@ class FileImport {
   const bool is_for_cluster_;
   const std::string& path_;
   const std::unique_ptr<backup::Progress> progress_;
-  std::unique_ptr<ImportInput> input_;
+  std::vector<std::unique_ptr<ImportInput>> inputs_;
   std::unique_ptr<backup::NewDirectory> directory_;
   backup::ImportReport report_;
 };
 
 absl::StatusOr<backup::ImportReport> FileImport::Run() {
-  ASSIGN_OR_RETURN(input_, ImportInput::Open(flags_.rdb, *progress_));
+  for (const std::string& path : flags_.rdb) {
+ ASSIGN_OR_RETURN(inputs_.emplace_back(), ImportInput::Open(path, *progress_));
+}
   if (is_for_cluster_) {
     // The file's hash is not known yet, so an unfinished restore of any source must pass here.
     RETURN_IF_ERROR(CheckClusterTarget(flags_.pd_address, flags_.cluster_credentials,
@@ -93,16 +97,28 @@ absl::Status FileImport::Import() {
   options.memory_bytes = kImportEngineBytes;
   const absl::StatusOr<std::unique_ptr<DB>> db = DB::Open(options);
   RETURN_IF_ERROR(Explain(db.status()));
+  std::vector<backup::ImportedFile> files;
+  uint64_t input_bytes = 0;
+  bool has_pipe = false;
+  for (const std::unique_ptr<ImportInput>& input : inputs_) {
+    files.push_back({.bytes = input.get(), .name = input->name()});
+    input_bytes += input->size_bytes();
+    has_pipe |= input->size_bytes() == 0;
+  }
   const absl::StatusOr<backup::ImportReport> report =
-      backup::ImportRdb(*input_, **db,
+      backup::ImportRdb(files, **db,
                         {.is_for_cluster = is_for_cluster_,
                          .skips_unsupported = flags_.skips_unsupported,
-                         .input_bytes = input_->size_bytes(),
+                         .input_bytes = has_pipe ? 0 : input_bytes,
                          .scratch_directory = directory_->scratch_path()},
                         unsupported_, *progress_);
   RETURN_IF_ERROR(Explain(report.status()));
   report_ = *report;
-  ASSIGN_OR_RETURN(const std::string hash, input_->Finish());
+  std::string hash;  // Depends on the order of the files, as the rows do.
+  for (const std::unique_ptr<ImportInput>& input : inputs_) {
+    ASSIGN_OR_RETURN(const std::string next, input->Finish());
+    hash = hash.empty() ? next : fmt::format("{:016x}{}", command::Crc64(hash, 0), next);
+  }
   return is_for_cluster_ ? CopyToCluster(**db, hash) : absl::OkStatus();
 }
 
@@ -115,7 +131,7 @@ absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
       const std::unique_ptr<backup::ClusterRestore> restore,
       BeginClusterTarget(flags_.pd_address, flags_.cluster_credentials,
                          {.source = fmt::format("rdb {} by {}", hash, NOKV_VERSION),
-                          .description = "the import of " + Escape(input_->name()).substr(0, 200),
+                          .description = "the import of " + Escape(inputs_[0]->name()).substr(0, 200) + (inputs_.size() > 1 ? " and other files" : ""),
                           .timestamp = timestamp,
                           .starts_over = flags_.starts_over},
                          *progress_));
@@ -129,15 +145,10 @@ absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
 
 // For errors before anything was written to a cluster.
 absl::Status FileImport::Explain(const absl::Status& status) const {
-  const absl::Status named(
-      status.code(), AbslView(fmt::format("{}: {}", input_->name(), StdView(status.message()))));
   switch (status.code()) {
     case absl::StatusCode::kOk:
     case absl::StatusCode::kFailedPrecondition:  // The caller adds the unsupported content.
       return status;
-    case absl::StatusCode::kDataLoss:
-    case absl::StatusCode::kUnimplemented:
-      return WithHint(named, "nothing was imported");
     case absl::StatusCode::kResourceExhausted:
       return WithHint(status,
                       fmt::format("nothing was imported; {} needs a disk with more space", path_));

@@ -92,6 +92,11 @@ class StateDisplay {
   uint64_t next_nanos_ = 0;
 };
 
+absl::StatusOr<std::unique_ptr<backup::Connection>> ConnectByTls(const backup::SourceAddress& node, const std::string& certified_host, tls::Certificates& certificates) {
+  ASSIGN_OR_RETURN(auto connection, backup::ConnectByTcp(node.host, node.port));
+  return backup::StartTls(std::move(connection), *certificates.Current(), {.host = certified_host, .port = node.port});
+}
+
 absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
   ASSIGN_OR_RETURN(backup::SourceAddress address, backup::ParseSourceAddress(flags.from));
   const char* const password = std::getenv("REDISCLI_AUTH");
@@ -106,12 +111,13 @@ absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
     return WithHint(InvalidArgumentError("the address of the source doesn't ask for TLS"),
                     "write rediss://, or remove the flags --from-tls-*");
   }
-  const auto connect = [address,
-                        certificates]() -> absl::StatusOr<std::unique_ptr<backup::Connection>> {
-    ASSIGN_OR_RETURN(auto connection, backup::ConnectByTcp(address.host, address.port));
-    if (certificates == nullptr) return connection;
+  const auto connect = [address, certificates](const backup::SourceAddress& node) {
+    if (certificates == nullptr) return backup::ConnectByTcp(node.host, node.port);
     certificates->Reload().IgnoreError();  // The files of the last connection may still work.
-    return backup::StartTls(std::move(connection), *certificates->Current(), address);
+    auto connection = ConnectByTls(node, node.host, *certificates);
+    if (!absl::IsPermissionDenied(connection.status()) || node.host == address.host) return connection;
+    // Nodes of a cluster often announce IP addresses, and share a certificate for its name.
+    return ConnectByTls(node, address.host, *certificates);
   };
   return backup::Source{.address = address, .connect = connect};
 }
@@ -134,7 +140,6 @@ absl::StatusOr<backup::FollowResult> CopyWithProgress(const ImportFlags& flags,
   const std::unique_ptr<backup::Progress> progress =
       ShowProgress({.json = flags.json, .bytes_per_second = flags.bytes_per_second});
   StateDisplay display(flags, *progress);
-  const std::unique_ptr<Executor> threads = NewThreadPool(3);
   backup::FollowOptions options{
       .source = std::move(source),
       .follows = flags.follows,
@@ -144,8 +149,7 @@ absl::StatusOr<backup::FollowResult> CopyWithProgress(const ImportFlags& flags,
       .seed = EntropySeed(),
       .show = [&display](FollowState state, const auto& lag) { display.Show(state, lag); },
       .files = vfs::PosixFileSystem(),
-      .clock = SystemClock(),
-      .executor = *threads};
+      .clock = SystemClock()};
   options.database.directory = flags.pd_address.empty() ? flags.workdir : flags.staging;
   options.database.memory_bytes = kFollowEngineBytes;
   if (!flags.pd_address.empty()) {
@@ -173,6 +177,7 @@ void PrintFollowResult(const ImportFlags& flags, const backup::FollowResult& res
     nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
                                    {"keys", result.keys},
                                    {"offset", result.offset}};
+    if (!result.is_snapshot) line["snapshot"] = false;
     if (!warning.empty()) line["warning"] = warning;
     PutUnsupported(line, unsupported);
     return PrintLine(JsonText(line, -1));

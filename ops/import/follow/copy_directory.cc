@@ -43,7 +43,7 @@ absl::Status CopyDirectory::OpenLeftovers() {
   if (!family.ok()) return absl::OkStatus();
   db_ = *std::move(db);
   family_ = *family;
-  ASSIGN_OR_RETURN(position_, ReadPosition(copy()));
+  ASSIGN_OR_RETURN(positions_, ReadPositions(copy()));
   return absl::OkStatus();
 }
 
@@ -54,17 +54,17 @@ absl::StatusOr<RestoreRecord> CopyDirectory::ReadRestore() const {
 
 bool CopyDirectory::is_worthless() const {
   // The record lets the next run replace what this one has written to the cluster.
-  return !position_ && !has_leftovers_ &&
+  return positions_.empty() && !has_leftovers_ &&
          ReadRestore().value_or(RestoreRecord()).previous_source.empty();
 }
 
 absl::Status CopyDirectory::Reset() {
   ASSIGN_OR_RETURN(const RestoreRecord restore, ReadRestore());
-  if (position_) {
+  if (!positions_.empty()) {
     // Otherwise a crash could leave the position with a part of the files.
     const Change removal{ChangeKind::kDelete, family_, 0, kPositionKey, {}};
     RETURN_IF_ERROR(db_->Apply(removal, {.durability = Durability::kPower}));
-    position_.reset();
+    positions_.clear();
   }
   db_.reset();
   has_leftovers_ = false;
@@ -84,11 +84,11 @@ absl::Status CopyDirectory::Reset() {
       {.previous_source = restore.source.empty() ? restore.previous_source : restore.source});
 }
 
-absl::Status CopyDirectory::SetPosition(const Position& position) {
+absl::Status CopyDirectory::SetPositions(const Positions& positions) {
   WriteBatch batch;
-  batch.Set(kPositionKey, EncodePosition(copy(), position), family_);
+  batch.Set(kPositionKey, EncodePositions(copy(), positions), family_);
   RETURN_IF_ERROR(db_->Write(batch, {.durability = Durability::kPower}));
-  position_ = position;
+  positions_ = positions;
   return absl::OkStatus();
 }
 
@@ -102,7 +102,7 @@ absl::Status CopyDirectory::Finish() {
 
 absl::Status CopyDirectory::Remove() {
   db_.reset();
-  position_.reset();
+  positions_.clear();
   return directory_->Abandon();
 }
 

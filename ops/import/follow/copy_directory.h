@@ -21,10 +21,10 @@ class CopyDirectory {
   // Keeps what an earlier run has left, unless the options say otherwise.
   static absl::StatusOr<std::unique_ptr<CopyDirectory>> Open(const FollowOptions& options);
 
-  // The position at Open() or at the last SetPosition(). Unset until a full copy is complete.
-  const std::optional<Position>& position() const { return position_; }
+  // The positions at Open() or at the last SetPositions(). Empty until a full copy is complete.
+  const Positions& positions() const { return positions_; }
 
-  // There is a database if there is a position, and after Reset().
+  // There is a database if there are positions, and after Reset().
   CopyDatabase copy() const { return {*db_, family_, options_.cluster.has_value()}; }
 
   absl::StatusOr<RestoreRecord> ReadRestore() const;
@@ -39,7 +39,7 @@ class CopyDirectory {
   // Replaces the database by an empty one. The scratch directory keeps its files.
   absl::Status Reset();
 
-  absl::Status SetPosition(const Position& position);
+  absl::Status SetPositions(const Positions& positions);
 
   // Makes the directory an ordinary database, without the records of the copy.
   absl::Status Finish();
@@ -71,7 +71,7 @@ class CopyDirectory {
   std::unique_ptr<NewDirectory> directory_;
   std::unique_ptr<DB> db_;
   ColumnFamilyHandle family_;
-  std::optional<Position> position_;
+  Positions positions_;
   bool has_leftovers_ = false;  // Files of an earlier run, which may have had other options.
 };
 

@@ -55,19 +55,21 @@ struct FollowOptions {
 
   vfs::FileSystem& files;
   Clock& clock;
-  Executor& executor;  // Needs three threads, or none.
+  Executor* executor = nullptr;  // Null starts two threads for each master, and one more.
 };
 
 struct FollowResult {
   uint64_t keys = 0;
-  uint64_t offset = 0;  // The target equals the source at this replication offset.
+  // The target equals the source at this replication offset. For a Redis Cluster it is a sum.
+  uint64_t offset = 0;
+  bool is_snapshot = true;  // False if a master was read with SCAN and DUMP.
   // The source got writes after the user had asked for the end. So it may have got more since.
   bool source_was_written = false;
 };
 
 // Lets other tasks run, or else sleeps briefly.
 inline void Pause(const FollowOptions& options) {
-  if (!options.executor.HelpOnce()) options.clock.SleepFor(absl::Milliseconds(5));
+  if (!options.executor->HelpOnce()) options.clock.SleepFor(absl::Milliseconds(5));
 }
 
 }  // namespace nokv::backup

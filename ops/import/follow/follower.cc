@@ -2,11 +2,12 @@
 
 #include "ops/import/follow/copy_directory.h"
 #include "ops/import/follow/full_copy.h"
-#include "ops/import/follow/receiver.h"
+#include "ops/import/follow/feed.h"
 #include "ops/import/follow/replica.h"
 #include "ops/import/follow/shipper.h"
-#include "ops/import/follow/source_watch.h"
 
+#include <algorithm>
+#include <deque>
 #include <utility>
 
 namespace nokv::backup {
@@ -17,11 +18,6 @@ namespace {
 constexpr double kCaughtUpSeconds = 1;
 constexpr double kBehindSeconds = 1.5;
 constexpr uint64_t kShowPeriodNanos = 100'000'000;
-// Before the end, the source is watched for writes for this long.
-constexpr uint64_t kQuietNanos = 1'000'000'000;
-// The end fails after this long without progress: without a connection, and with one.
-constexpr uint64_t kUnreachableNanos = 3'000'000'000;
-constexpr uint64_t kStalledNanos = 60'000'000'000;
 
 absl::Status WithAdvice(const absl::Status& status, std::string_view advice) {
   return {status.code(), AbslView(fmt::format("{}\n{}", StdView(status.message()), advice))};
@@ -29,25 +25,26 @@ absl::Status WithAdvice(const absl::Status& status, std::string_view advice) {
 
 class Follower {
  public:
-  Follower(const FollowOptions& options, CopyDirectory& directory, Unsupported* unsupported,
+  Follower(FollowOptions options, CopyDirectory& directory, Unsupported* unsupported,
            Progress& progress)
-      : options_(options), directory_(directory), unsupported_(unsupported), progress_(progress) {}
+      : options_(std::move(options)), directory_(directory), unsupported_(unsupported), progress_(progress) {}
 
   absl::StatusOr<FollowResult> Run();
 
  private:
-  // The state after the user has asked for the end.
-  struct Ending {
-    uint64_t asked_nanos = 0;
-    uint64_t progress_nanos = 0;             // When the replica last got bytes.
-    std::optional<OffsetSample> first = {};  // The first sample after `asked_nanos`.
-  };
+  using Question = std::function<absl::Status(const std::atomic<bool>& is_stopped)>;
 
+  void StartThreads(size_t count);
+  absl::Status Await(const Question& question);
   absl::Status Prepare();
+  absl::Status Discover();
+  absl::Status OpenReplica();
   absl::Status Follow();
-  absl::Status Take(Piece piece);
-  absl::Status CopyAnew(Piece start);
-  absl::Status Apply(std::string_view bytes);
+  bool HasEnded() const;
+  absl::Status CheckSlots();
+  absl::Status Take(size_t shard, const Piece& piece);
+  absl::Status CopyAnew();
+  absl::Status Apply(size_t shard, std::string_view bytes);
   void StartShipping();
   void Show(FollowState state, const std::optional<Lag>& lag);
   void ShowStanding();
@@ -58,30 +55,59 @@ class Follower {
 
   uint64_t now_nanos() const { return options_.clock.MonotonicNanos(); }
 
-  const FollowOptions& options_;
+  uint64_t applied_offset() const { return SumOfOffsets(replica_->positions()); }
+
+  FollowOptions options_;
   CopyDirectory& directory_;
   Unsupported* const unsupported_;
   Progress& progress_;
+  std::unique_ptr<Executor> threads_;
+  std::unique_ptr<SourceCluster> shards_;  // Null for a single server.
   std::unique_ptr<Replica> replica_;  // Null while a full copy is needed.
   std::optional<Shipper> shipper_;
-  std::optional<Receiver> receiver_;
-  std::optional<SourceWatch> watch_;
+  std::deque<Feed> feeds_;
 
   std::optional<FollowState> state_;
   uint64_t next_show_nanos_ = 0;
   bool has_caught_up_ = false;  // Since the last full copy.
-  std::optional<Ending> ending_;
-  std::optional<uint64_t> end_offset_;
+  std::optional<uint64_t> ending_;  // The time at which the user has asked for the end.
 };
 
 absl::StatusOr<FollowResult> Follower::Run() {
+  StartThreads(1);
   RETURN_IF_ERROR(Prepare());
+  if (!options_.finishes_now) RETURN_IF_ERROR(Discover());
+  if (!directory_.positions().empty()) RETURN_IF_ERROR(OpenReplica());
   if (!options_.finishes_now) RETURN_IF_ERROR(Follow());
   return Finish();
 }
 
+void Follower::StartThreads(size_t count) {
+  if (options_.executor != threads_.get()) return;  // The caller has its own.
+  threads_ = NewThreadPool(static_cast<int>(count));
+  options_.executor = threads_.get();
+}
+
+// Asks in the background, so that a signal ends the wait for a silent server.
+absl::Status Follower::Await(const Question& question) {
+  absl::Status status;
+  std::atomic<bool> is_done = false;
+  Repeater task(*options_.executor);
+  task.Start([&] {
+    status = question(task.is_stopped());
+    is_done.store(true);
+    return false;
+  });
+  while (!is_done.load()) {
+    RETURN_IF_ERROR(progress_.Advance(0));
+    Pause(options_);
+  }
+  if (!absl::IsUnavailable(status)) return status;
+  return CannotCopy(options_.source, status, shards_ != nullptr);
+}
+
 absl::Status Follower::Prepare() {
-  if (options_.finishes_now && !directory_.position()) {
+  if (options_.finishes_now && directory_.positions().empty()) {
     return NotFoundError("{} has no complete copy of a server\nrun the import without --finish",
                          options_.database.directory);
   }
@@ -89,80 +115,129 @@ absl::Status Follower::Prepare() {
     ASSIGN_OR_RETURN(const RestoreRecord record, directory_.ReadRestore());
     RETURN_IF_ERROR(CheckClusterIsFree(options_, record));
   }
-  if (!directory_.position()) return absl::OkStatus();
+  if (directory_.positions().empty()) return absl::OkStatus();
   if (!options_.skips_unsupported) {
     RETURN_IF_ERROR(SkippedKeys(directory_.copy()).Report(unsupported_));
     if (!unsupported_->kinds().empty()) {
       return FailedPreconditionError("an earlier run has left out unsupported content");
     }
   }
-  ASSIGN_OR_RETURN(replica_, Replica::Open(options_, directory_, unsupported_, progress_));
+  return absl::OkStatus();
+}
+
+// Makes one feed for each master.
+absl::Status Follower::Discover() {
+  progress_.BeginStep("waiting for the source", 0);
+  const auto discover = [this](const std::atomic<bool>& is_stopped) -> absl::Status {
+    ASSIGN_OR_RETURN(shards_, SourceCluster::Discover(options_.source, options_.clock, progress_, is_stopped));
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(Await(discover));
+  const size_t count = shards_ == nullptr ? 1 : shards_->size();
+  StartThreads(2 * count + 1);
+  for (size_t i = 0; i < count; ++i) feeds_.emplace_back(options_, shards_.get(), i, progress_);
+  const Positions& stored = directory_.positions();
+  const auto has_same_slots = [](const Position& position, const Feed& feed) {
+    return position.slots_checksum == feed.file_position().slots_checksum;
+  };
+  if (stored.empty() || std::equal(stored.begin(), stored.end(), feeds_.begin(), feeds_.end(), has_same_slots)) {
+    return absl::OkStatus();
+  }
+  return AlreadyExistsError(
+      "{} has an unfinished copy of another source, or slots of the Redis Cluster have moved since\nadd --start-over to replace it",
+      options_.database.directory);
+}
+
+absl::Status Follower::OpenReplica() {
+  ASSIGN_OR_RETURN(replica_, Replica::Open(options_, directory_, shards_.get(), unsupported_, progress_));
   return absl::OkStatus();
 }
 
 absl::Status Follower::Follow() {
-  progress_.BeginStep("waiting for the source", 0);
-  receiver_.emplace(options_, directory_.position(), directory_.scratch_path(), progress_);
-  if (options_.follows) watch_.emplace(options_);
-  while (!end_offset_ || replica_ == nullptr || replica_->position().offset < *end_offset_) {
-    ASSIGN_OR_RETURN(std::optional<Piece> piece, receiver_->Take());
-    if (piece) {
-      RETURN_IF_ERROR(Take(*std::move(piece)));
-    } else {
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    std::optional<Position> position;
+    if (replica_ != nullptr) position = replica_->positions()[i];
+    RETURN_IF_ERROR(feeds_[i].Start(position, directory_.scratch_path()));
+  }
+  while (!HasEnded()) {
+    bool is_idle = true;
+    for (size_t i = 0; i < feeds_.size(); ++i) {
+      ASSIGN_OR_RETURN(const std::optional<Piece> piece, feeds_[i].Take());
+      if (piece) RETURN_IF_ERROR(Take(i, *piece));
+      is_idle &= !piece;
+    }
+    if (is_idle) {
       if (replica_ != nullptr) replica_->RemoveSomeGarbage();
       Pause(options_);
     }
     if (shipper_) RETURN_IF_ERROR(shipper_->is_finished().status());
-    if (watch_ && now_nanos() >= next_show_nanos_) ShowStanding();
+    if (options_.follows && now_nanos() >= next_show_nanos_) ShowStanding();
     RETURN_IF_ERROR(ending_ ? FindEnd() : NoticeSignal());
   }
-  return absl::OkStatus();
+  return shards_ == nullptr ? absl::OkStatus() : CheckSlots();
 }
 
-absl::Status Follower::Take(Piece piece) {
-  if (piece.kind == Piece::Kind::kFileBegins) return CopyAnew(std::move(piece));
+bool Follower::HasEnded() const {
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    if (replica_ == nullptr || !feeds_[i].HasEnded(replica_->positions()[i])) return false;
+  }
+  return true;
+}
+
+// Each master must still have its slots after its end. Otherwise it may have given keys away.
+absl::Status Follower::CheckSlots() {
+  if (options_.follows) return shards_->status();  // Each end comes from a checked sample.
+  feeds_.clear();
+  return Await([this](const std::atomic<bool>& is_stopped) -> absl::Status {
+    for (size_t i = 0; i < shards_->size(); ++i) {
+      const Source master = shards_->SourceOf(i);
+      ASSIGN_OR_RETURN(const auto link, SourceLink::Open(master, options_.clock, is_stopped));
+      RETURN_IF_ERROR(shards_->Check(i, *link));
+    }
+    return absl::OkStatus();
+  });
+}
+
+absl::Status Follower::Take(size_t shard, const Piece& piece) {
+  if (piece.kind == Piece::Kind::kFileBegins) return CopyAnew();
   if (replica_ == nullptr) return absl::OkStatus();
-  if (piece.kind == Piece::Kind::kBytes) return Apply(piece.bytes);
-  replica_->set_id(piece.id);
-  if (!options_.follows && !end_offset_) end_offset_ = piece.offset;
+  if (piece.kind == Piece::Kind::kBytes) return Apply(shard, piece.bytes);
+  replica_->set_id(shard, piece.id);
   StartShipping();
   return absl::OkStatus();
 }
 
-absl::Status Follower::CopyAnew(Piece start) {
+absl::Status Follower::CopyAnew() {
   if (ending_) return UnavailableError("the source no longer has the last changes");
   shipper_.reset();
   replica_.reset();
   has_caught_up_ = false;
   Show(FollowState::kCopying, std::nullopt);
-  for (std::optional<Piece> next = std::move(start); next;) {
-    ASSIGN_OR_RETURN(
-        next, FullCopy(options_, *receiver_, progress_).Store(*next, directory_, unsupported_));
+  for (bool is_stored = false; !is_stored;) {
+    ASSIGN_OR_RETURN(is_stored, FullCopy(options_, feeds_, progress_).Store(directory_, unsupported_));
   }
-  ASSIGN_OR_RETURN(replica_, Replica::Open(options_, directory_, unsupported_, progress_));
-  if (!options_.follows) end_offset_ = replica_->position().offset;
+  RETURN_IF_ERROR(OpenReplica());
   StartShipping();
   return absl::OkStatus();
 }
 
-absl::Status Follower::Apply(std::string_view bytes) {
-  absl::Status status = replica_->Apply(bytes);
-  if (shipper_) shipper_->NoteApplied(replica_->position().offset);
-  if (ending_) ending_->progress_nanos = now_nanos();
+absl::Status Follower::Apply(size_t shard, std::string_view bytes) {
+  absl::Status status = replica_->Apply(shard, bytes);
+  if (shipper_) shipper_->NoteApplied(applied_offset());
   if (!absl::IsAborted(status) || ending_) return status;
   progress_.Say(fmt::format("a new full copy begins, because a command can't be applied: {}",
                             StdView(status.message())));
   shipper_.reset();
   replica_.reset();
   has_caught_up_ = false;
-  receiver_->AskForFullCopy();
+  feeds_[shard].receiver().AskForFullCopy();
   Show(FollowState::kCopying, std::nullopt);
   return absl::OkStatus();
 }
 
 void Follower::StartShipping() {
   if (!options_.cluster || shipper_) return;
-  shipper_.emplace(options_, directory_.copy(), replica_->position().offset, progress_);
+  shipper_.emplace(options_, directory_.copy(), applied_offset(), progress_);
 }
 
 void Follower::Show(FollowState state, const std::optional<Lag>& lag) {
@@ -172,23 +247,30 @@ void Follower::Show(FollowState state, const std::optional<Lag>& lag) {
 void Follower::ShowStanding() {
   next_show_nanos_ = now_nanos() + kShowPeriodNanos;
   if (replica_ == nullptr || (options_.cluster && !shipper_)) return;
-  Position done = replica_->position();
-  if (shipper_) {
-    const std::optional<uint64_t> shipped = shipper_->shipped_offset();
-    if (!shipped) return Show(FollowState::kCopying, std::nullopt);
-    done.offset = *shipped;
+  const uint64_t applied = applied_offset();
+  const std::optional<uint64_t> shipped = shipper_ ? shipper_->shipped_offset() : applied;
+  if (!shipped) return Show(FollowState::kCopying, std::nullopt);
+  const double limit = state_ == FollowState::kCaughtUp ? kBehindSeconds : kCaughtUpSeconds;
+  Lag lag;
+  bool is_connected = true;
+  bool is_behind = false;
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    const std::optional<Standing> standing =
+        feeds_[i].Compare(replica_->positions()[i], {.applied = applied, .shipped = *shipped});
+    is_connected &= standing && feeds_[i].receiver().is_connected();
+    if (!standing) continue;
+    lag.bytes += standing->lag.bytes;
+    lag.seconds = std::max(lag.seconds, standing->lag.seconds);
+    is_behind |= standing->stale_seconds.value_or(limit) >= limit;
   }
-  const std::optional<Standing> standing = watch_->Compare(done);
-  const std::optional<Lag> lag = standing ? std::optional(standing->lag) : std::nullopt;
-  if (ending_) return Show(FollowState::kFinishing, lag);
-  if (!standing || !receiver_->is_connected()) {
+  if (ending_) return Show(FollowState::kFinishing, is_connected ? std::optional(lag) : std::nullopt);
+  if (!is_connected) {
     if (state_ && state_ != FollowState::kCopying) Show(FollowState::kDisconnected, std::nullopt);
     return;
   }
-  const double limit = state_ == FollowState::kCaughtUp ? kBehindSeconds : kCaughtUpSeconds;
-  if (standing->stale_seconds.value_or(limit) >= limit) return Show(FollowState::kBehind, lag);
+  if (is_behind) return Show(FollowState::kBehind, lag);
   has_caught_up_ = true;
-  receiver_->NoteCaughtUp();
+  for (Feed& feed : feeds_) feed.NoteCaughtUp();
   Show(FollowState::kCaughtUp, lag);
 }
 
@@ -196,29 +278,18 @@ absl::Status Follower::NoticeSignal() {
   absl::Status status = progress_.Advance(0);
   if (status.ok() || !options_.follows) return status;
   if (!has_caught_up_) return absl::CancelledError("stopped before the copy has caught up");
-  ending_ = Ending{.asked_nanos = now_nanos(), .progress_nanos = now_nanos()};
+  ending_ = now_nanos();
   replica_->WatchWrites();
   Show(FollowState::kFinishing, std::nullopt);
   return absl::OkStatus();
 }
 
-// The end is the source's offset a second after the signal.
 absl::Status Follower::FindEnd() {
   progress_.Advance(0).IgnoreError();
-  const std::optional<Standing> standing = watch_->Compare(replica_->position());
-  if (standing && !end_offset_ && standing->newest.asked_nanos >= ending_->asked_nanos) {
-    const OffsetSample& newest = standing->newest;
-    if (!ending_->first) ending_->first = newest;
-    if (newest.asked_nanos >= ending_->first->asked_nanos + kQuietNanos) {
-      end_offset_ = newest.offset;
-    }
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    RETURN_IF_ERROR(feeds_[i].FindEnd(replica_->positions()[i], *ending_));
   }
-  const bool is_connected = standing && receiver_->is_connected();
-  if (now_nanos() - ending_->progress_nanos < (is_connected ? kStalledNanos : kUnreachableNanos)) {
-    return absl::OkStatus();
-  }
-  return UnavailableError("{} can't be reached, so the copy may lack its last changes",
-                          options_.source.address.Name());
+  return absl::OkStatus();
 }
 
 absl::Status Follower::AwaitShipper(uint64_t offset) {
@@ -235,12 +306,12 @@ absl::Status Follower::AwaitShipper(uint64_t offset) {
 }
 
 absl::StatusOr<FollowResult> Follower::Finish() {
-  receiver_.reset();
-  watch_.reset();
-  const FollowResult result{
-      .keys = replica_->keys(),
-      .offset = replica_->position().offset,
-      .source_was_written = ending_ && replica_->last_write_offset() > ending_->first->offset};
+  FollowResult result{.keys = replica_->keys(), .offset = applied_offset()};
+  for (const Position& position : replica_->positions()) result.is_snapshot &= position.id != kScanId;
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    result.source_was_written |= feeds_[i].IsLate(replica_->last_write_offset(i));
+  }
+  feeds_.clear();
   StartShipping();
   replica_.reset();
 
@@ -278,12 +349,14 @@ absl::StatusOr<FollowResult> CopyServer(const FollowOptions& options, Unsupporte
   if (absl::IsResourceExhausted(status)) {
     status = WithAdvice(status, fmt::format("{} or the cluster needs more disk space", path));
   }
+  // The copy may lack the moved keys, so --finish must not open it.
+  if (IsMoveOfSlots(status)) directory.Reset().IgnoreError();
   if (directory.is_worthless()) {
     directory.Remove().IgnoreError();
     return WithAdvice(status, "nothing was imported");
   }
-  if (absl::IsAlreadyExists(status)) return status;  // The cluster is open, and has data.
-  if (!directory.position()) {
+  if (absl::IsAlreadyExists(status)) return status;  // The target has other data.
+  if (directory.positions().empty()) {
     return WithAdvice(status, "the import is not complete; the next run begins again");
   }
   if (absl::IsUnavailable(status) && !options.finishes_now) {

@@ -299,7 +299,7 @@ TEST_CASE("a block that is too large asks for a new full copy", "[follow]") {
   REQUIRE(absl::IsAborted(queue.Add("*")));
 }
 
-TEST_CASE("bytes that are no commands, and a node of a cluster, are refused", "[follow]") {
+TEST_CASE("bytes that are no commands, and a cluster without slots, are refused", "[follow]") {
   Import copy;
   copy.redis.commands = "*1\r\n+x\r\n";
   REQUIRE_THAT(ErrorOf(copy.Run()), Contains("no valid command at offset 0"));

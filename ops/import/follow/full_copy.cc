@@ -22,17 +22,49 @@ absl::Status RemoveContent(vfs::FileSystem& files, const std::string& directory)
 
 }  // namespace
 
-absl::StatusOr<std::optional<Piece>> FullCopy::Store(const Piece& start, CopyDirectory& directory,
-                                                     Unsupported* unsupported) {
+class FullCopy::File final : public command::ByteSource {
+ public:
+  File(FullCopy& copy, Feed& feed) : copy_(copy), feed_(feed) {}
+
+  absl::StatusOr<std::string_view> Read() override {
+    while (rest_.empty() && !has_ended()) {
+      ASSIGN_OR_RETURN(std::optional<Piece> next, feed_.Take());
+      if (!next) {
+        RETURN_IF_ERROR(copy_.Advance(0));
+        Pause(copy_.options_);
+      } else if (next->kind == Piece::Kind::kFileBegins && piece_.kind == Piece::Kind::kBytes) {
+        copy_.is_outdated_ = true;
+        return absl::AbortedError("a new file begins");
+      } else {
+        piece_ = *std::move(next);
+        rest_ = piece_.bytes;
+      }
+    }
+    const std::string_view bytes = rest_.substr(0, 256 << 10);
+    rest_.remove_prefix(bytes.size());
+    copy_.NoteRead(bytes.size());
+    return bytes;
+  }
+
+  bool has_ended() const { return piece_.kind == Piece::Kind::kFileEnds; }
+
+ private:
+  FullCopy& copy_;
+  Feed& feed_;
+  Piece piece_{.kind = Piece::Kind::kFileBegins};
+  std::string_view rest_;  // The unread part of `piece_`.
+};
+
+absl::StatusOr<bool> FullCopy::Store(CopyDirectory& directory, Unsupported* unsupported) {
+  for (Feed& feed : feeds_) RETURN_IF_ERROR(feed.Rewind());
   RETURN_IF_ERROR(directory.Reset());
-  const absl::Status status = Import(start, directory, unsupported);
-  if (piece_.kind == Piece::Kind::kFileBegins) return piece_;
+  const absl::Status status = Import(directory, unsupported);
+  if (is_outdated_) return false;
   RETURN_IF_ERROR(status);
-  return std::nullopt;
+  return true;
 }
 
-absl::Status FullCopy::Import(const Piece& start, CopyDirectory& directory,
-                              Unsupported* unsupported) {
+absl::Status FullCopy::Import(CopyDirectory& directory, Unsupported* unsupported) {
   const CopyDatabase copy = directory.copy();
   SkippedKeys skipped(copy);
   absl::Status noted;
@@ -46,8 +78,14 @@ absl::Status FullCopy::Import(const Piece& start, CopyDirectory& directory,
   const std::string scratch = vfs::JoinPath(directory.scratch_path(), "file");
   RETURN_IF_ERROR(options_.files.CreateDirectory(scratch));
   RETURN_IF_ERROR(RemoveContent(options_.files, scratch));  // An interrupted import leaves files.
+  std::deque<File> files;
+  std::vector<ImportedFile> inputs;
+  for (Feed& feed : feeds_) {
+    inputs.push_back({.bytes = &files.emplace_back(*this, feed),
+                      .check_key = [&feed](std::string_view key) { return feed.CheckKey(key); }});
+  }
   ASSIGN_OR_RETURN(const ImportReport report,
-                   ImportRdb(*this, copy.db,
+                   ImportRdb(inputs, copy.db,
                              {.is_for_cluster = copy.is_for_cluster,
                               .skips_unsupported = options_.skips_unsupported,
                               .scratch_directory = scratch,
@@ -56,30 +94,24 @@ absl::Status FullCopy::Import(const Piece& start, CopyDirectory& directory,
                              options_.skips_unsupported ? &listener : unsupported, *this));
   RETURN_IF_ERROR(noted);
   RETURN_IF_ERROR(skipped.KeepStoredKeys());
-  while (piece_.kind != Piece::Kind::kFileEnds) RETURN_IF_ERROR(Read().status());
-  return directory.SetPosition(
-      {.id = start.id, .offset = start.offset, .database = report.stream_database});
+  Positions positions;
+  for (size_t i = 0; i < feeds_.size(); ++i) {
+    while (!files[i].has_ended()) RETURN_IF_ERROR(files[i].Read().status());
+    positions.emplace_back(feeds_[i].file_position()).database = report.stream_databases[i];
+  }
+  return directory.SetPositions(positions);
 }
 
-absl::StatusOr<std::string_view> FullCopy::Read() {
-  while (rest_.empty() && piece_.kind == Piece::Kind::kBytes) {
-    ASSIGN_OR_RETURN(std::optional<Piece> next, receiver_.Take());
-    if (next) {
-      piece_ = *std::move(next);
-      rest_ = piece_.bytes;
-    } else {
-      RETURN_IF_ERROR(progress_.Advance(0));
-      Pause(options_);
-    }
+void FullCopy::NoteRead(size_t bytes) {
+  const uint64_t done_bytes = std::exchange(read_bytes_, read_bytes_ + bytes);
+  if (unsized_step_.empty()) return;
+  uint64_t total_bytes = 0;
+  for (Feed& feed : feeds_) {
+    const uint64_t size = feed.receiver().file_bytes();
+    if (size == 0) return;
+    total_bytes += size;
   }
-  if (piece_.kind == Piece::Kind::kFileBegins) return absl::AbortedError("a new file begins");
-  if (const uint64_t size = receiver_.file_bytes(); size > 0 && !unsized_step_.empty()) {
-    progress_.BeginStep(std::exchange(unsized_step_, {}), size, read_bytes_);
-  }
-  const std::string_view bytes = rest_.substr(0, 256 << 10);
-  rest_.remove_prefix(bytes.size());
-  read_bytes_ += bytes.size();
-  return bytes;
+  progress_.BeginStep(std::exchange(unsized_step_, {}), total_bytes, done_bytes);
 }
 
 void FullCopy::BeginStep(std::string_view name, uint64_t total_bytes, uint64_t done_bytes) {

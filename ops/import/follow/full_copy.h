@@ -1,31 +1,32 @@
-// Stores the RDB file that a receiver gets, and then the position that belongs to it.
+// Stores the RDB files of all masters, and then the positions that belong to them.
 //
 // Thread-safety: none.
 #pragma once
 
 #include "gateway/rdb/byte_source.h"
 #include "ops/import/follow/copy_directory.h"
-#include "ops/import/follow/receiver.h"
+#include "ops/import/follow/feed.h"
 #include "ops/import/rdb/unsupported.h"
 
-#include <optional>
+#include <deque>
+#include <string>
 
 namespace nokv::backup {
 
-class FullCopy : private command::ByteSource, private Progress {
+class FullCopy : private Progress {
  public:
-  FullCopy(const FollowOptions& options, Receiver& receiver, Progress& progress)
-      : options_(options), receiver_(receiver), progress_(progress) {}
+  FullCopy(const FollowOptions& options, std::deque<Feed>& feeds, Progress& progress)
+      : options_(options), feeds_(feeds), progress_(progress) {}
 
-  // `start` is the piece that begins the file. Returns the start of a newer file if the receiver
-  // has given up this one. Adds to `unsupported` only if that content is not skipped.
-  absl::StatusOr<std::optional<Piece>> Store(const Piece& start, CopyDirectory& directory,
-                                             Unsupported* unsupported);
+  // Returns false if a receiver has given up its file for a newer one: then use a new FullCopy.
+  // Adds to `unsupported` only if that content is not skipped.
+  absl::StatusOr<bool> Store(CopyDirectory& directory, Unsupported* unsupported);
 
  private:
-  absl::Status Import(const Piece& start, CopyDirectory& directory, Unsupported* unsupported);
+  class File;
 
-  absl::StatusOr<std::string_view> Read() override;
+  absl::Status Import(CopyDirectory& directory, Unsupported* unsupported);
+  void NoteRead(size_t bytes);
 
   // The size of a file with an end mark becomes known while it is read from the spool.
   void BeginStep(std::string_view name, uint64_t total_bytes, uint64_t done_bytes) override;
@@ -35,10 +36,9 @@ class FullCopy : private command::ByteSource, private Progress {
   void Say(std::string_view text) override { progress_.Say(text); }
 
   const FollowOptions& options_;
-  Receiver& receiver_;
+  std::deque<Feed>& feeds_;
   Progress& progress_;
-  Piece piece_;
-  std::string_view rest_;  // The unread part of `piece_`.
+  bool is_outdated_ = false;
   uint64_t read_bytes_ = 0;
   std::string unsized_step_;  // The name of the present step if it lacks its size.
 };

@@ -25,11 +25,11 @@ constexpr std::string_view kBufferAdvice =
 Receiver::Receiver(const FollowOptions& options, std::optional<Position> position,
                    const std::string& spool_directory, Progress& progress)
     : options_(options),
-      name_(options.source.address.Name()),
+      name_(options.source.Name()),
       progress_(progress),
       spool_(options.files, spool_directory, options.spool_piece_bytes),
       position_(std::move(position)),
-      repeater_(options.executor) {
+      repeater_(*options.executor) {
   repeater_.Start([this] { return Step(); });
 }
 
@@ -59,11 +59,9 @@ absl::Status Receiver::Recover(const absl::Status& failure) {
   link_.reset();
   is_connected_.store(false);
   const std::string cause(StdView(failure.message()));
-  if (!was_accepted_ || (!options_.follows && ++failed_attempts_ == kAttemptsMax)) {
-    // A server with TLS closes a connection without it, and gives no reason.
-    const bool may_need_tls = !was_accepted_ && !options_.source.address.uses_tls;
-    return UnavailableError("cannot copy {}: {}\ncheck the address, and that the server is ready{}",
-                            name_, cause, may_need_tls ? "; for TLS, write rediss://" : "");
+  const bool has_answered = was_accepted_ || options_.source.has_answered;
+  if (!has_answered || (!options_.follows && ++failed_attempts_ == kAttemptsMax)) {
+    return CannotCopy(options_.source, failure, has_answered);
   }
   if (std::exchange(last_cause_, cause) != cause) {
     progress_.Say(fmt::format("no connection to {}: {}; trying again", name_, cause));
@@ -102,11 +100,8 @@ absl::Status Receiver::Connect() {
 }
 
 absl::Status Receiver::CheckSource(const SourceInfo& info) {
-  if (info.is_cluster) {
-    return FailedPreconditionError(
-        "{} is a node of Redis Cluster, and has only a part of the keys\nmove the keys of each "
-        "master with MIGRATE instead",
-        name_);
+  if (info.is_cluster && options_.source.shard_name.empty()) {
+    return FailedPreconditionError("{} has become a node of a Redis Cluster\nadd --start-over", name_);
   }
   if (info.is_loading) return UnavailableError("the server is loading its data");
   if (position_ && !info.has_keys && info.id != position_->id &&

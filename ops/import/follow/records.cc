@@ -6,34 +6,54 @@ namespace nokv::backup {
 namespace {
 
 constexpr uint64_t kFollowVersion = 1;
+constexpr uint64_t kShardsVersion = 2;
 constexpr std::string_view kRestoreKey = "c";
 
 }  // namespace
 
-std::string EncodePosition(const CopyDatabase& copy, const Position& position) {
-  std::string record;
-  PutVarint(record, kFollowVersion);
-  PutVarint(record, copy.is_for_cluster ? 1 : 0);
-  PutVarint(record, position.offset);
-  PutVarint(record, position.database);
-  return record + position.id;
+uint64_t SumOfOffsets(const Positions& positions) {
+  uint64_t sum = 0;
+  for (const Position& position : positions) sum += position.offset;
+  return sum;
 }
 
-absl::StatusOr<std::optional<Position>> ReadPosition(const CopyDatabase& copy) {
+std::string EncodePositions(const CopyDatabase& copy, const Positions& positions) {
+  const bool has_shards = positions[0].slots_checksum != 0;
+  std::string record;
+  PutVarint(record, has_shards ? kShardsVersion : kFollowVersion);
+  PutVarint(record, copy.is_for_cluster ? 1 : 0);
+  for (const Position& position : positions) {
+    PutVarint(record, position.offset);
+    PutVarint(record, position.database);
+    if (!has_shards) return record + position.id;
+    PutVarint(record, position.slots_checksum);
+    PutLengthPrefixed(record, position.id);
+  }
+  return record;
+}
+
+absl::StatusOr<Positions> ReadPositions(const CopyDatabase& copy) {
   ASSIGN_OR_RETURN(const std::optional<std::string> record,
                    copy.db.Get(kPositionKey, {.column_family = copy.family}));
-  if (!record) return std::nullopt;
+  if (!record) return Positions();
   Decoder decoder(*record);
   uint64_t version = 0;
   uint64_t for_cluster = 0;
-  Position position;
-  const bool is_usable = decoder.Varint(&version) && version == kFollowVersion &&
-                         decoder.Varint(&for_cluster) &&
-                         (for_cluster == 1) == copy.is_for_cluster &&
-                         decoder.Varint(&position.offset) && decoder.Varint(&position.database);
-  if (!is_usable) return std::nullopt;
-  position.id = record->substr(record->size() - decoder.remaining());
-  return position;
+  bool is_usable = decoder.Varint(&version) && (version == kFollowVersion || version == kShardsVersion) &&
+                         decoder.Varint(&for_cluster) && (for_cluster == 1) == copy.is_for_cluster;
+  Positions positions;
+  while (is_usable && decoder.remaining() > 0) {
+    Position& position = positions.emplace_back();
+    is_usable = decoder.Varint(&position.offset) && decoder.Varint(&position.database);
+    if (version == kFollowVersion) {
+      position.id = record->substr(record->size() - decoder.remaining());
+      break;
+    }
+    std::string_view id;
+    is_usable = is_usable && decoder.Varint(&position.slots_checksum) && decoder.LengthPrefixed(&id);
+    position.id = id;
+  }
+  return is_usable ? positions : Positions();
 }
 
 absl::StatusOr<RestoreRecord> ReadRestoreRecord(const CopyDatabase& copy) {

@@ -2,11 +2,14 @@
 // varints, and texts have their length before them, unless they are last.
 //
 //   'p'                       -> 01 is_for_cluster offset database id     the position
+//                              | 02 is_for_cluster shard...               those of a Redis Cluster
 //   'c'                       -> source previous_source                   the cluster's restore
 //   's' database:u64 key      -> what                                     skipped_keys.h
 //   'k' database:u64 what key -> what                                     a key that lacks a part
 //   'u' what                  -> nothing                                  content without a key
 //   'o' number:u64            -> offset (key | "" start end)...           outbox.h
+//
+//   shard = offset database slots_checksum id, always with the length of `id`
 //
 // The position exists only after the whole RDB file is stored. In a key of 'k', `what` has no
 // length before it, because the value tells it.
@@ -20,6 +23,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::backup {
 
@@ -41,12 +45,18 @@ struct Position {
   std::string id = {};    // The replication ID.
   uint64_t offset = 0;    // The number of bytes before this place.
   uint64_t database = 0;  // The last SELECT.
+  uint64_t slots_checksum = 0;  // Identifies a shard of a Redis Cluster. 0 for a single server.
 };
 
-std::string EncodePosition(const CopyDatabase& copy, const Position& position);
+using Positions = std::vector<Position>;  // One for each master.
 
-// Returns nullopt if there is none, or if it is of another version or another kind of target.
-absl::StatusOr<std::optional<Position>> ReadPosition(const CopyDatabase& copy);
+// The sum grows with each command of any master.
+uint64_t SumOfOffsets(const Positions& positions);
+
+std::string EncodePositions(const CopyDatabase& copy, const Positions& positions);
+
+// Returns none if the record is absent, or of another version or another kind of target.
+absl::StatusOr<Positions> ReadPositions(const CopyDatabase& copy);
 
 // The values of RestoreOptions::source with which this import may have closed the cluster.
 struct RestoreRecord {

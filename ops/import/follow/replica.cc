@@ -18,20 +18,21 @@ Words WordsOf(const CommandRun& run, const CommandRun::Entry& entry) {
 
 }  // namespace
 
-Replica::Replica(CopyDirectory& directory)
+Replica::Replica(CopyDirectory& directory, const SourceCluster* cluster)
     : copy_(directory.copy()),
-      position_(*directory.position()),
-      queue_(position_.offset),
+cluster_(cluster), positions_(directory.positions()),
       skipped_(copy_),
       outbox_(copy_),
       hooked_(copy_.db,
-              [this](WriteBatch* batch, const WriteOptions& how) { return Write(batch, how); }) {}
+              [this](WriteBatch* batch, const WriteOptions& how) { return Write(batch, how); }), last_write_offsets_(positions_.size()) {
+  for (const Position& position : positions_) queues_.emplace_back(position.offset);
+}
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Open(const FollowOptions& options,
-                                                       CopyDirectory& directory,
+                                                       CopyDirectory& directory, const SourceCluster* cluster,
                                                        Unsupported* unsupported,
                                                        Progress& progress) {
-  std::unique_ptr<Replica> replica(new Replica(directory));
+  std::unique_ptr<Replica> replica(new Replica(directory, cluster));
   RETURN_IF_ERROR(replica->skipped_.Load());
   RETURN_IF_ERROR(replica->outbox_.Load());
   ASSIGN_OR_RETURN(replica->backend_,
@@ -47,12 +48,14 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Open(const FollowOptions& opti
   return replica;
 }
 
-absl::Status Replica::Apply(std::string_view bytes) {
-  RETURN_IF_ERROR(queue_.Add(bytes));
-  while (queue_.has_commands()) {
-    queue_.Peek(kRunCommands, &run_);
+absl::Status Replica::Apply(size_t shard, std::string_view bytes) {
+  shard_ = shard;
+  CommandQueue& queue = queues_[shard];
+  RETURN_IF_ERROR(queue.Add(bytes));
+  while (queue.has_commands()) {
+    queue.Peek(kRunCommands, &run_);
     RETURN_IF_ERROR(ApplyRun());
-    queue_.Pop(applied_);
+    queue.Pop(applied_);
   }
   return absl::OkStatus();
 }
@@ -66,20 +69,20 @@ absl::Status Replica::ApplyRun() {
 }
 
 absl::Status Replica::Write(WriteBatch* batch, const WriteOptions& options) {
-  const Position& position = unwritten_ ? *unwritten_ : position_;
-  if (copy_.is_for_cluster) outbox_.AddRecord(position.offset, batch);
+  const Positions& positions = unwritten_ ? *unwritten_ : positions_;
+  if (copy_.is_for_cluster) outbox_.AddRecord(SumOfOffsets(positions), batch);
   if (!unwritten_) return copy_.db.Write(*batch, options);
   skipped_.AddTo(batch);
-  batch->Set(kPositionKey, EncodePosition(copy_, position), copy_.family);
+  batch->Set(kPositionKey, EncodePositions(copy_, positions), copy_.family);
   RETURN_IF_ERROR(copy_.db.Write(*batch, options));
-  position_ = position;
+  positions_ = positions;
   unwritten_.reset();
   skipped_.DropChanges();
   return absl::OkStatus();
 }
 
 void Replica::NameKeys(size_t, std::vector<backend::KeyUse>* keys) const {
-  auto database = static_cast<int64_t>(position_.database);
+  auto database = static_cast<int64_t>(positions_[shard_].database);
   for (const CommandRun::Entry& entry : run_.entries) {
     const Words words = WordsOf(run_, entry);
     if (words.size() < 2) continue;
@@ -104,23 +107,35 @@ absl::Status Replica::Run(size_t, backend::Keyspace& keyspace) {
   RETURN_IF_ERROR(failure_);  // A second run would name unsupported content twice.
   unwritten_.reset();
   skipped_.DropChanges();
-  Position position = position_;
+  Positions positions = positions_;
+  Position& position = positions[shard_];
   applied_ = 0;
   for (const CommandRun::Entry& entry : run_.entries) {
     const Words words = WordsOf(run_, entry);
     if (watches_writes_) {
       ASSIGN_OR_RETURN(const bool is_write,
                        applier_->IsClientsWrite(words, keyspace, position.database));
-      if (is_write) last_write_offset_ = entry.end_offset;
+      if (is_write) last_write_offsets_[shard_] = entry.end_offset;
     }
-    failure_ = applier_->Apply(words, keyspace, &position.database);
+    failure_ = ApplyCommand(words, keyspace, &position.database);
     RETURN_IF_ERROR(failure_);
     position.offset = entry.end_offset;
     ++applied_;
     if (!entry.is_in_block && keyspace.computed_bytes() > kRunBytesMax) break;
   }
-  unwritten_ = std::move(position);
+  unwritten_ = std::move(positions);
   return absl::OkStatus();
+}
+
+absl::Status Replica::ApplyCommand(Words words, backend::Keyspace& keyspace, uint64_t* database) {
+  if (cluster_ == nullptr) return applier_->Apply(words, keyspace, database);
+  RETURN_IF_ERROR(cluster_->CheckCommand(shard_, words));
+  if (words.size() == 3 && command::IsWord(words[0], "function") && command::IsWord(words[1], "load")) {
+    // Clients load a library at each master, but the copy has it once.
+    const std::string_view replacing[] = {words[0], words[1], "replace", words[2]};
+    return applier_->Apply(replacing, keyspace, database);
+  }
+  return applier_->Apply(words, keyspace, database);
 }
 
 void Replica::RemoveSomeGarbage() {

@@ -12,45 +12,49 @@
 #include "ops/import/follow/copy_directory.h"
 #include "ops/import/follow/hooked_db.h"
 #include "ops/import/follow/outbox.h"
+#include "ops/import/follow/source_cluster.h"
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace nokv::backup {
 
 class Replica : private backend::CommandBatch {
  public:
-  // `directory` must have a position. Without `skips_unsupported`, content that NoKV doesn't
-  // support is added to `unsupported`. The references must outlive the replica.
+  // `directory` must have positions. Without `skips_unsupported`, content that NoKV doesn't
+  // support is added to `unsupported`. The references must outlive the replica. `cluster` is null for a single server.
   static absl::StatusOr<std::unique_ptr<Replica>> Open(const FollowOptions& options,
-                                                       CopyDirectory& directory,
+                                                       CopyDirectory& directory, const SourceCluster* cluster,
                                                        Unsupported* unsupported,
                                                        Progress& progress);
 
-  // Takes the next bytes of commands. Fails as CommandApplier::Apply(), or with the database's
+  // Takes the next bytes of a shard's commands. Fails as CommandApplier::Apply(), or with the database's
   // status. Then destroy the replica: the stored position is before the failed command.
-  absl::Status Apply(std::string_view bytes);
+  absl::Status Apply(size_t shard, std::string_view bytes);
 
   // Removes some records of deleted values. A gateway removes those that are left.
   void RemoveSomeGarbage();
 
   // The source has a new replication ID for the same history.
-  void set_id(std::string id) { position_.id = std::move(id); }
+  void set_id(size_t shard, std::string id) { positions_[shard].id = std::move(id); }
 
-  const Position& position() const { return position_; }
+  const Positions& positions() const { return positions_; }
 
   uint64_t keys() const;
 
   // From this call on, last_write_offset() is the offset after the last write of a client.
   void WatchWrites() { watches_writes_ = true; }
 
-  uint64_t last_write_offset() const { return last_write_offset_; }
+  uint64_t last_write_offset(size_t shard) const { return last_write_offsets_[shard]; }
 
  private:
-  explicit Replica(CopyDirectory& directory);
+  Replica(CopyDirectory& directory, const SourceCluster* cluster);
 
   absl::Status ApplyRun();
+  absl::Status ApplyCommand(Words words, backend::Keyspace& keyspace, uint64_t* database);
   absl::Status Write(WriteBatch* batch, const WriteOptions& options);
 
   // The backend sees all commands as one. So it can't write them one by one after a failure.
@@ -64,8 +68,9 @@ class Replica : private backend::CommandBatch {
   void Fail(size_t, const absl::Status& cause) override { failure_ = cause; }
 
   const CopyDatabase copy_;
-  Position position_;
-  CommandQueue queue_;
+  const SourceCluster* const cluster_;
+  Positions positions_;
+  std::deque<CommandQueue> queues_;
   SkippedKeys skipped_;
   OutboxWriter outbox_;
   HookedDB hooked_;
@@ -74,12 +79,13 @@ class Replica : private backend::CommandBatch {
   std::optional<CommandApplier> applier_;
 
   CommandRun run_;
+  size_t shard_ = 0;  // Has sent `run_`.
   size_t applied_ = 0;                 // How many commands of `run_` have run.
-  std::optional<Position> unwritten_;  // The position after them, until it is written.
+  std::optional<Positions> unwritten_;  // The positions after them, until they are written.
   absl::Status failure_;
 
   bool watches_writes_ = false;
-  uint64_t last_write_offset_ = 0;
+  std::vector<uint64_t> last_write_offsets_;
 };
 
 }  // namespace nokv::backup

@@ -38,7 +38,7 @@ Shipper::Shipper(const FollowOptions& options, const CopyDatabase& copy, uint64_
       copy_(copy),
       progress_(progress),
       applied_offset_(offset),
-      repeater_(options.executor) {
+      repeater_(*options.executor) {
   repeater_.Start([this] { return Step(); });
 }
 

@@ -42,6 +42,13 @@ bool IsPassingRefusal(std::string_view line) {
 
 }  // namespace
 
+absl::Status CannotCopy(const Source& source, const absl::Status& cause, bool has_answered) {
+  // A server with TLS closes a connection without it, and gives no reason.
+  const bool may_need_tls = !has_answered && !source.address.uses_tls && source.shard_name.empty();
+  return UnavailableError("cannot copy {}: {}\ncheck the address, and that the server is ready{}",
+                          source.Name(), StdView(cause.message()), may_need_tls ? "; for TLS, write rediss://" : "");
+}
+
 std::string Printable(std::string_view text) {
   constexpr size_t kBytesMax = 200;
   std::string printed;
@@ -66,7 +73,7 @@ SourceLink::SourceLink(std::unique_ptr<Connection> connection, const Source& sou
 
 absl::StatusOr<std::unique_ptr<SourceLink>> SourceLink::Open(const Source& source, Clock& clock,
                                                              const std::atomic<bool>& is_stopped) {
-  ASSIGN_OR_RETURN(std::unique_ptr<Connection> connection, source.connect());
+  ASSIGN_OR_RETURN(std::unique_ptr<Connection> connection, source.connect(source.address));
   std::unique_ptr<SourceLink> link(
       new SourceLink(std::move(connection), source, clock, is_stopped));
   RETURN_IF_ERROR(link->LogIn());
@@ -106,16 +113,21 @@ absl::StatusOr<std::string> SourceLink::Ask(std::initializer_list<std::string_vi
   }
 }
 
-absl::StatusOr<SourceInfo> SourceLink::AskInfo(std::string_view section) {
-  ASSIGN_OR_RETURN(const std::string line, Ask({"INFO", section}));
-  if (!line.starts_with('$')) return Refusal("INFO", line);
+absl::StatusOr<std::string> SourceLink::AskText(std::string_view command, std::string_view argument) {
+  ASSIGN_OR_RETURN(const std::string line, Ask({command, argument}));
+  if (!line.starts_with('$')) return Refusal(command, line);
   const int64_t length = resp::ParseInteger(std::string_view(line).substr(1)).value_or(-1);
   if (length < 0 || length > kInfoBytesMax) return NoRedis();
   const size_t bytes = static_cast<size_t>(length) + 2;
   while (buffer_.size() < bytes) RETURN_IF_ERROR(Fill());
-  SourceInfo info = ParseInfo(buffered().substr(0, bytes));
+  std::string text = buffer_.substr(0, bytes);
   Consume(bytes);
-  return info;
+  return text;
+}
+
+absl::StatusOr<SourceInfo> SourceLink::AskInfo(std::string_view section) {
+  ASSIGN_OR_RETURN(const std::string text, AskText("INFO", section));
+  return ParseInfo(text);
 }
 
 absl::Status SourceLink::Refusal(std::string_view command, std::string_view line) const {

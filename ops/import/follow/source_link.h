@@ -23,7 +23,11 @@ namespace nokv::backup {
 struct Source {
   SourceAddress address = {};
   // Several threads may call this at once.
-  std::function<absl::StatusOr<std::unique_ptr<Connection>>()> connect = {};
+  std::function<absl::StatusOr<std::unique_ptr<Connection>>(const SourceAddress&)> connect = {};
+  std::string shard_name = {};  // Set for a shard of a Redis Cluster, whose address may change.
+  bool has_answered = false;    // The address has worked, so a failure to connect may pass.
+
+  std::string Name() const { return shard_name.empty() ? address.Name() : shard_name; }
 };
 
 // Fields of INFO.
@@ -48,6 +52,9 @@ class SourceLink {
 
   // Returns the first line of the reply, which may be an error.
   absl::StatusOr<std::string> Ask(std::initializer_list<std::string_view> words);
+
+  // Returns a reply that is one string. FailedPrecondition if the source refuses the command.
+  absl::StatusOr<std::string> AskText(std::string_view command, std::string_view argument);
 
   // FailedPrecondition if the source doesn't offer INFO to this user.
   absl::StatusOr<SourceInfo> AskInfo(std::string_view section);
@@ -81,6 +88,9 @@ class SourceLink {
   std::string buffer_;
   uint64_t silent_nanos_ = 0;  // For how long Fill() has waited in vain.
 };
+
+// Returns the error for a source that is given up. `cause` is Unavailable.
+absl::Status CannotCopy(const Source& source, const absl::Status& cause, bool has_answered);
 
 // Returns the start of a text from the source, with escapes for bytes that are not printable.
 std::string Printable(std::string_view text);

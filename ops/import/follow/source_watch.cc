@@ -1,6 +1,7 @@
 #include "ops/import/follow/source_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace nokv::backup {
 namespace {
@@ -11,17 +12,24 @@ constexpr size_t kSamplesMax = 1 << 16;
 
 }  // namespace
 
-SourceWatch::SourceWatch(const FollowOptions& options)
-    : options_(options), repeater_(options.executor) {
+SourceWatch::SourceWatch(const FollowOptions& options, SourceCluster* cluster, size_t shard)
+    : options_(options), cluster_(cluster), shard_(shard), repeater_(*options.executor) {
   repeater_.Start([this] { return Step(); });
 }
 
 absl::StatusOr<SourceInfo> SourceWatch::Ask() {
   if (link_ == nullptr) {
+    // Other shards tell of a failover, if there are any.
+    if (cluster_ != nullptr && cluster_->size() == 1 && std::exchange(has_tried_, true)) {
+      cluster_->AskReplica(shard_, repeater_.is_stopped()).IgnoreError();
+    }
     ASSIGN_OR_RETURN(link_,
                      SourceLink::Open(options_.source, options_.clock, repeater_.is_stopped()));
   }
-  return link_->AskInfo("replication");
+  absl::StatusOr<SourceInfo> info = options_.follows ? link_->AskInfo("replication") : SourceInfo();
+  // The slots come second, so that no sample includes the deletions of a migration.
+  if (info.ok() && cluster_ != nullptr) RETURN_IF_ERROR(cluster_->Check(shard_, *link_));
+  return info;
 }
 
 bool SourceWatch::Step() {

@@ -1,4 +1,5 @@
 // Asks the source for its replication offset five times a second, over a connection of its own.
+// A master of a Redis Cluster is also asked for its slots, even if the import doesn't follow.
 //
 // Thread-safety: safe.
 #pragma once
@@ -6,6 +7,7 @@
 #include "ops/import/follow/follow_options.h"
 #include "ops/import/follow/records.h"
 #include "ops/import/follow/repeater.h"
+#include "ops/import/follow/source_cluster.h"
 
 #include <deque>
 #include <memory>
@@ -28,7 +30,8 @@ struct Standing {
 
 class SourceWatch {
  public:
-  explicit SourceWatch(const FollowOptions& options);
+  // `cluster` is null for a single server.
+  SourceWatch(const FollowOptions& options, SourceCluster* cluster, size_t shard);
 
   // Compares the source with a target that has all before `position`. Returns nullopt if the last
   // question has failed or takes long, or if the source has another history.
@@ -39,8 +42,11 @@ class SourceWatch {
   absl::StatusOr<SourceInfo> Ask();
 
   const FollowOptions& options_;
+  SourceCluster* const cluster_;
+  const size_t shard_;
   std::unique_ptr<SourceLink> link_;
   uint64_t next_nanos_ = 0;
+  bool has_tried_ = false;
 
   Mutex mutex_;
   std::string id_ ABSL_GUARDED_BY(mutex_);

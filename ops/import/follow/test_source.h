@@ -48,6 +48,7 @@ struct ScriptedRedis {
   std::function<size_t()> life_bytes = [] { return SIZE_MAX; };
   size_t packet_bytes = 1000;
   int full_copies = 0;
+  std::string nodes = {};  // The reply to CLUSTER NODES.
 };
 
 class ScriptedConnection final : public Connection {
@@ -62,6 +63,8 @@ class ScriptedConnection final : public Connection {
       resp::Writer(&output_, resp::Protocol::kResp2)
           .Bulk(fmt::format("#\r\nmaster_replid:{}\r\nmaster_repl_offset:{}\r\n{}", redis_.id,
                             redis_.commands.size() + redis_.unsent_bytes, redis_.info));
+    } else if (words[0] == "CLUSTER") {
+      resp::Writer(&output_, resp::Protocol::kResp2).Bulk(redis_.nodes);
     } else if (words[0] == "PSYNC") {
       Synchronize(words);
     } else if (words[1] == "ACK") {
@@ -166,9 +169,10 @@ class MemoryRestore final : public ClusterRestore {
 class Import final : public Progress {
  public:
   absl::StatusOr<FollowResult> Run(const std::function<void(FollowOptions&)>& change = {}) {
-    const auto connect = [this]() -> absl::StatusOr<std::unique_ptr<Connection>> {
-      if (!redis.is_reachable) return UnavailableError("refused");
-      return std::make_unique<ScriptedConnection>(redis, clock);
+    const auto connect = [this](const SourceAddress& address) -> absl::StatusOr<std::unique_ptr<Connection>> {
+      ScriptedRedis& node = address.host == "source" ? redis : other_nodes.at(address.host);
+      if (!node.is_reachable) return UnavailableError("refused");
+      return std::make_unique<ScriptedConnection>(node, clock);
     };
     ManualExecutor executor(&random);
     FollowOptions options{.source = {.address = {.host = "source"}, .connect = connect},
@@ -178,7 +182,7 @@ class Import final : public Progress {
                           .seed = random.Next(),
                           .files = *files,
                           .clock = clock,
-                          .executor = executor};
+                          .executor = &executor};
     options.show = [this](FollowState state, const auto&) {
       if (state == FollowState::kCaughtUp && !is_cancelled) is_cancelled = caught_up();
     };
@@ -233,6 +237,7 @@ class Import final : public Progress {
   void Say(std::string_view text) override { said.append(text).append("\n"); }
 
   ScriptedRedis redis;
+  std::map<std::string, ScriptedRedis> other_nodes;  // By host.
   std::unique_ptr<vfs::MemFileSystem> files = std::make_unique<vfs::MemFileSystem>();
   std::optional<MemoryCluster> cluster;
   ManualClock clock;

@@ -41,6 +41,12 @@ ImportedLibraries::~ImportedLibraries() = default;
 
 absl::Status ImportedLibraries::Load(std::string_view source) {
   if (loaded_ == nullptr) loaded_ = std::make_unique<Loaded>(clock_);
+  ASSIGN_OR_RETURN(const script::LibraryHeader header, script::ReadLibraryHeader(source));
+  const script::FunctionLibraries::ByName& earlier = loaded_->libraries.all();
+  if (const auto same = earlier.find(header.name); same != earlier.end()) {
+    if (same->second->source() == source) return absl::OkStatus();
+    return AlreadyExistsError("it already exists with other code, from an earlier file or master");
+  }
   NoCommands commands;
   ASSIGN_OR_RETURN(
       std::shared_ptr<const script::FunctionLibrary> library,
@@ -55,6 +61,8 @@ absl::Status ImportedLibraries::Add(std::string_view source) {
                               source.substr(0, std::min(source.find('\n'), kLibraryTextBytesMax)),
                               StdView(status.message()).substr(0, kLibraryTextBytesMax));
 }
+
+size_t ImportedLibraries::size() const { return loaded_ == nullptr ? 0 : loaded_->libraries.all().size(); }
 
 absl::Status ImportedLibraries::Store(
     absl::FunctionRef<absl::Status(std::string_view key, std::string_view text)> put) const {

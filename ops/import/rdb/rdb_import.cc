@@ -1,5 +1,5 @@
 // 1. Each value is built in a ValueKeyspace, and its rows go to a RowSorter.
-// 2. The sorted rows go to one bulk load. So the database gets all of the file or nothing.
+// 2. The sorted rows go to one bulk load. So the database gets all files or nothing.
 #include "ops/import/rdb/rdb_import.h"
 
 #include "gateway/backend/key_encoding.h"
@@ -56,7 +56,7 @@ std::string KeyForMessage(int database, std::string_view key) {
 }
 
 // `row_key` is the key of an object, of its record in the expiry index, or of a member.
-absl::Status KeyComesTwice(std::string_view row_key) {
+absl::Status KeyComesTwice(std::string_view row_key, size_t files) {
   const std::optional<backend::DecodedExpiry> expiry = backend::DecodeExpiryKey(row_key);
   const std::optional<backend::DecodedKey> twice =
       backend::DecodeObjectKey(expiry ? expiry->object_key : row_key);
@@ -65,6 +65,10 @@ absl::Status KeyComesTwice(std::string_view row_key) {
         "the RDB file is damaged: a field or member comes twice in a large collection of database "
         "{}",
         backend::DatabaseOf(row_key));
+  }
+  if (files > 1) {
+    return DataLossError("{} is in two of the RDB files\nname one file for each master and none of a replica, saved while no slots move",
+                       KeyForMessage(twice->database, twice->key));
   }
   return DataLossError("the RDB file is damaged: {} comes twice",
                        KeyForMessage(twice->database, twice->key));
@@ -86,7 +90,7 @@ class RdbImport {
                    .changes_max = options.is_for_cluster ? kClusterChangesMax : SIZE_MAX}),
         libraries_(*options.clock) {}
 
-  absl::Status Read(command::RdbReader& reader);
+  absl::Status Read(const ImportedFile& file);
   absl::Status Store(DB& db);
 
   const ImportReport& report() const { return report_; }
@@ -131,13 +135,17 @@ class RdbImport {
   ImportReport report_;
 };
 
-absl::Status RdbImport::Read(command::RdbReader& reader) {
+absl::Status RdbImport::Read(const ImportedFile& file) {
+  ReportedSource source(*file.bytes, progress_);
+  ASSIGN_OR_RETURN(const std::unique_ptr<command::RdbReader> reader, command::RdbReader::Open(source));
+  report_.stream_databases.push_back(0);
   RdbItem item;
   do {
-    RETURN_IF_ERROR(reader.Next(&item));
+    RETURN_IF_ERROR(reader->Next(&item));
+    if (item.has_key && file.check_key) RETURN_IF_ERROR(file.check_key(item.key));
     switch (item.kind) {
       case RdbItem::Kind::kKey:
-        RETURN_IF_ERROR(TakeKey(item, reader));
+        RETURN_IF_ERROR(TakeKey(item, *reader));
         break;
       case RdbItem::Kind::kLibrary:
         TakeLibrary(item);
@@ -152,8 +160,7 @@ absl::Status RdbImport::Read(command::RdbReader& reader) {
         break;
     }
   } while (item.kind != RdbItem::Kind::kEnd);
-  if (!will_fail()) return absl::OkStatus();
-  return FailedPreconditionError("the data has content that NoKV doesn't support");
+  return absl::OkStatus();
 }
 
 void RdbImport::NoteUnsupported(std::string_view what, const RdbItem& item) {
@@ -167,7 +174,7 @@ void RdbImport::NoteUnsupported(std::string_view what, const RdbItem& item) {
 }
 
 void RdbImport::TakeProperty(const RdbItem& item) {
-  if (item.key == "repl-stream-db") report_.stream_database = NumberOfProperty(item.text);
+  if (item.key == "repl-stream-db") report_.stream_databases.back() = NumberOfProperty(item.text);
   // Commands follow such a snapshot, in the same file or in others.
   if ((item.key == "aof-base" || item.key == "aof-preamble") && item.text != "0") {
     NoteUnsupported(kAppendOnlyFile, {});
@@ -179,7 +186,7 @@ void RdbImport::TakeProperty(const RdbItem& item) {
 void RdbImport::TakeLibrary(const RdbItem& item) {
   const absl::Status status = libraries_.Add(item.text);
   if (!status.ok()) return NoteUnsupported(StdView(status.message()), item);
-  ++report_.libraries;
+  report_.libraries = libraries_.size();
 }
 
 absl::Status RdbImport::TakeKey(const RdbItem& item, command::RdbReader& reader) {
@@ -240,6 +247,7 @@ absl::Status RdbImport::AddRecord(std::string_view key, std::string_view value) 
 }
 
 absl::Status RdbImport::Store(DB& db) {
+  if (will_fail()) return FailedPreconditionError("the data has content that NoKV doesn't support");
   RETURN_IF_ERROR(libraries_.Store([this](std::string_view key, std::string_view text) {
     return AddObject(backend::kSystemDatabase, key, {.payload = text});
   }));
@@ -247,7 +255,7 @@ absl::Status RdbImport::Store(DB& db) {
   ASSIGN_OR_RETURN(const std::unique_ptr<BulkLoad> load, db.NewBulkLoad());
   std::string last_key;
   RETURN_IF_ERROR(sorter_.Finish("writing the database", progress_, [&](const Row& row) {
-    if (row.key == last_key) return KeyComesTwice(row.key);
+    if (row.key == last_key) return KeyComesTwice(row.key, report_.stream_databases.size());
     last_key.assign(row.key);
     return load->SetWithExpiry(row.key, row.value, row.expiry_ms);
   }));
@@ -256,7 +264,7 @@ absl::Status RdbImport::Store(DB& db) {
 
 }  // namespace
 
-absl::StatusOr<ImportReport> ImportRdb(command::ByteSource& input, DB& db,
+absl::StatusOr<ImportReport> ImportRdb(std::span<const ImportedFile> files, DB& db,
                                        const ImportOptions& options, Unsupported* unsupported,
                                        Progress& progress) {
   ImportOptions complete = options;
@@ -266,11 +274,14 @@ absl::StatusOr<ImportReport> ImportRdb(command::ByteSource& input, DB& db,
   if (complete.clock == nullptr) complete.clock = &SystemClock();
 
   progress.BeginStep("reading the data", options.input_bytes);
-  ReportedSource source(input, progress);
-  ASSIGN_OR_RETURN(const std::unique_ptr<command::RdbReader> reader,
-                   command::RdbReader::Open(source));
   RdbImport import(complete, unsupported, progress);
-  RETURN_IF_ERROR(import.Read(*reader));
+  for (const ImportedFile& file : files) {
+    const absl::Status status = import.Read(file);
+    if (!file.name.empty() && (absl::IsDataLoss(status) || absl::IsUnimplemented(status))) {
+      return absl::Status(status.code(), AbslView(fmt::format("{}: {}", file.name, StdView(status.message()))));
+    }
+    RETURN_IF_ERROR(status);
+  }
   RETURN_IF_ERROR(import.Store(db));
   return import.report();
 }

@@ -1,4 +1,4 @@
-// Stores an RDB file in an empty embedded database. Its memory doesn't depend on the file's size.
+// Stores RDB files in an empty embedded database. Its memory doesn't depend on their size.
 //
 // Thread-safety: none.
 #pragma once
@@ -13,12 +13,21 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace nokv::backup {
 
 // Keyspace::payload_bytes_max() of a cluster. It equals client::kValueBytesMax.
 inline constexpr size_t kClusterPayloadBytesMax = 6 << 20;
+
+struct ImportedFile {
+  command::ByteSource* bytes = nullptr;
+  std::string name = {};  // If set, errors about the file's format begin with it.
+  std::function<absl::Status(std::string_view key)> check_key = {};  // If set, it can end the import.
+};
 
 struct ImportOptions {
   // The database goes to a cluster later, so its records must keep a cluster's limits.
@@ -39,17 +48,18 @@ struct ImportReport {
   uint64_t keys = 0;
   uint64_t expired_keys = 0;
   uint64_t libraries = 0;
-  uint64_t stream_database = 0;  // The database that a master's commands use after this file.
+  // For each file, the database that its master's commands use after it.
+  std::vector<uint64_t> stream_databases = {};
 };
 
 // The data is durable when this returns OK. After an error, discard the database and the files in
 // the scratch directory. Content that NoKV doesn't support is added to `unsupported`. Without
 // `skips_unsupported`, the import then only reads on to find all of it, and fails with
-// FailedPrecondition. DataLoss if a key comes twice.
+// FailedPrecondition. DataLoss if a key comes twice, also in different files. Equal libraries count as one.
 //
 // With `is_for_cluster`, each import of a file gives the same rows, except for expired objects
 // without records. So a restore can continue with the rows of a later import.
-absl::StatusOr<ImportReport> ImportRdb(command::ByteSource& input, DB& db,
+absl::StatusOr<ImportReport> ImportRdb(std::span<const ImportedFile> files, DB& db,
                                        const ImportOptions& options, Unsupported* unsupported,
                                        Progress& progress);
 

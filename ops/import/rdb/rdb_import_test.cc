@@ -118,7 +118,8 @@ struct Target : backend::Fixture {
 
   absl::Status TryImport(const std::string& file) {
     Source source(file);
-    const auto result = ImportRdb(source, *db, options, &unsupported, NoProgress());
+    const ImportedFile inputs[] = {{.bytes = &source}};
+    const auto result = ImportRdb(inputs, *db, options, &unsupported, NoProgress());
     executor.RunUntilIdle();
     ASSIGN_OR_RETURN(report, result);
     return absl::OkStatus();
