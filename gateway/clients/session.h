@@ -12,6 +12,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -124,6 +125,9 @@ struct Session {
   bool is_follower = false;       // Another gateway, which gets all messages.
   bool may_follow = true;         // False if the client needs a node's certificate for that.
   uint64_t gateway_id = 0;        // If the client is another gateway: its ID.
+
+  // The start and the end of this gateway's slots in the last reply to CLUSTER NODES, for SYNC.
+  std::optional<std::pair<int, int>> shown_slots;
 
   // For cluster mode (command/referrals.h).
   uint64_t membership_version = 0;  // When the client connected.

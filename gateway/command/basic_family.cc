@@ -203,6 +203,8 @@ constexpr std::array kBasicCommands = {
             "Resets the state of the connection"},
     Command{"restore", -4, kGrow | kDangerous, 1, 1, 1, Restore, kGeneric, "2.6.0",
             "Stores a value that DUMP returned"},
+    Command{"restore-asking", -4, kGrow | kDangerous | kAsking, 1, 1, 1, Restore, kServer, "3.0.0",
+            "Stores a value for MIGRATE at a node of Redis Cluster"},
     Command{"scan", -2, kReadOnly, 0, 0, 0, Scan, kGeneric, "2.8.0",
             "Returns some keys, and a cursor for the next ones"},
     Command{"select", 2, kLocal | kFast, 0, 0, 0, Select, kConnection, "1.0.0",

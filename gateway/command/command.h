@@ -101,6 +101,7 @@ enum Flags : uint32_t {
   kPubSub = 1u << 15,
   kNoAsyncLoading = 1u << 16,
   kNoMulti = 1u << 17,
+  kAsking = 1u << 18,  // Is never redirected.
 
   // NoKV's own flags; COMMAND INFO doesn't show them.
   kNamesStreams = 1u << 24,  // The first half of the words after STREAMS are keys.

@@ -152,7 +152,7 @@ bool CheckHasRoom(Call& call, const Command& command) {
 
 // Replies with MOVED and returns true if the client must send the command to another gateway.
 bool Redirect(Call& call, const Command& command) {
-  if (!call.host.is_in_cluster_mode()) return false;
+  if (!call.host.is_in_cluster_mode() || (command.flags & kAsking) != 0) return false;
   const std::string error = RedirectionOf(call, command);
   if (!error.empty()) Reject(call, command, error);
   return !error.empty();

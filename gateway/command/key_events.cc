@@ -277,7 +277,7 @@ void EmitSpecial(const Call& call, Emitter& emitter, const Changes& changes) {
     EmitListMove(call, emitter, changes);
   } else if (name == "smove") {
     EmitSetMove(emitter, changes);
-  } else if (name == "copy" || name == "restore") {
+  } else if (name == "copy" || name.starts_with("restore")) {
     EmitCreated(emitter, changes, name == "copy" ? "copy_to" : "restore");
   }
 }

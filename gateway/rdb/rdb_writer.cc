@@ -1,6 +1,7 @@
 #include "gateway/rdb/rdb_writer.h"
 
 #include "engine/base/codec.h"
+#include "gateway/backend/key_encoding.h"
 #include "gateway/rdb/crc64.h"
 #include "gateway/rdb/function_dump.h"
 #include "gateway/rdb/value_writer.h"
@@ -16,6 +17,12 @@
 namespace nokv::command {
 namespace {
 
+bool HasSlotOf(const RdbContent& content, std::string_view key) {
+  if (!content.slots) return true;
+  const int slot = backend::SlotOf(key);
+  return content.slots->first <= slot && slot < content.slots->second;
+}
+
 class RdbWriter final : public ValueOutput {
  public:
   RdbWriter(backend::Snapshot& snapshot, RdbSink sink)
@@ -29,8 +36,8 @@ class RdbWriter final : public ValueOutput {
     if (content.has_functions) RETURN_IF_ERROR(AddLibraries());
     if (content.has_keys) {
       RETURN_IF_ERROR(snapshot_.VisitObjects(
-          [this](int database, std::string_view key, const backend::Object& object) {
-            return AddKey(database, key, object);
+          [&](int database, std::string_view key, const backend::Object& object) {
+            return HasSlotOf(content, key) ? AddKey(database, key, object) : absl::OkStatus();
           }));
     }
     AddByte(kEndCode);

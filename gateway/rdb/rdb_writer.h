@@ -16,13 +16,16 @@
 
 #include <absl/functional/function_ref.h>
 
+#include <optional>
 #include <string_view>
+#include <utility>
 
 namespace nokv::command {
 
 struct RdbContent {
   bool has_keys = true;
   bool has_functions = true;
+  std::optional<std::pair<int, int>> slots = {};  // Limits the keys to the slots [first, second).
 };
 
 // Receives the next bytes of the file: about 256 KiB, or more after a long element.

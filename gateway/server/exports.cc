@@ -60,12 +60,13 @@ void Exports::BeginSave(uint64_t client) {
 void Exports::BeginSync(const command::Session& session, const command::SyncRequest& request,
                         int socket, std::string unsent, std::shared_ptr<TlsFilter> tls) {
   saves_.set_running_syncs(++running_syncs_);
-  RdbStream stream{
-      .socket = socket,
-      .tls = std::move(tls),
-      .unsent = std::move(unsent),
-      .content = {.has_keys = request.wants_keys, .has_functions = request.wants_functions},
-      .stall_ms_max = kSyncStallMsMax};
+  RdbStream stream{.socket = socket,
+                   .tls = std::move(tls),
+                   .unsent = std::move(unsent),
+                   .content = {.has_keys = request.wants_keys,
+                               .has_functions = request.wants_functions,
+                               .slots = request.slots},
+                   .stall_ms_max = kSyncStallMsMax};
   Export& begun = Begin(fmt::format("client {} at {}", session.id, session.peer_address),
                         [this, stream = std::move(stream)](Export& sync) {
                           return SendRdb(stream, backend_, host_.clock, sync.is_cancelled);

@@ -156,15 +156,18 @@ absl::Status RunImport(const ImportWords& words) {
 
 void AddImportSources(CLI::App& command, ImportWords& words) {
   CLI::Option* const rdb =
-      command.add_option("--rdb", words.rdb, "RDB files of Redis or Valkey, one for each master; - for stdin")->take_all()
-          ->type_name("FILE");
-  CLI::Option* const from =
       command
-          .add_option("--from", words.from,
-                      "Running Redis or Valkey, or any node of their cluster: redis://[[USER]:PASSWORD@]HOST[:PORT], or "
-                      "rediss:// for TLS")
-          ->type_name("URL")
-          ->excludes(rdb);
+          .add_option("--rdb", words.rdb,
+                      "RDB files of Redis or Valkey, one for each master; - for stdin")
+          ->take_all()
+          ->type_name("FILE");
+  CLI::Option* const from = command
+                                .add_option("--from", words.from,
+                                            "Running Redis or Valkey, or any node of their "
+                                            "cluster: redis://[[USER]:PASSWORD@]HOST[:PORT], or "
+                                            "rediss:// for TLS")
+                                ->type_name("URL")
+                                ->excludes(rdb);
   const auto add_file = [&](const std::string& name, std::string& path, const std::string& help) {
     return command.add_option(name, path, help)->type_name("FILE")->needs(from);
   };

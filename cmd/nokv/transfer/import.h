@@ -16,8 +16,8 @@ namespace nokv::cli {
 
 struct ImportFlags : CommonFlags {
   std::vector<std::string> rdb;  // Files, or "-" for stdin.
-  std::string from;         // redis://[[USER]:PASSWORD@]HOST[:PORT]
-  std::string from_tls_ca;  // These three are for rediss://.
+  std::string from;              // redis://[[USER]:PASSWORD@]HOST[:PORT]
+  std::string from_tls_ca;       // These three are for rediss://.
   std::string from_tls_cert;
   std::string from_tls_key;
   bool follows = false;

@@ -51,8 +51,8 @@ class FileImport {
 
 absl::StatusOr<backup::ImportReport> FileImport::Run() {
   for (const std::string& path : flags_.rdb) {
- ASSIGN_OR_RETURN(inputs_.emplace_back(), ImportInput::Open(path, *progress_));
-}
+    ASSIGN_OR_RETURN(inputs_.emplace_back(), ImportInput::Open(path, *progress_));
+  }
   if (is_for_cluster_) {
     // The file's hash is not known yet, so an unfinished restore of any source must pass here.
     RETURN_IF_ERROR(CheckClusterTarget(flags_.pd_address, flags_.cluster_credentials,
@@ -129,12 +129,14 @@ absl::Status FileImport::CopyToCluster(DB& db, const std::string& hash) {
   // Another version may make other rows of the same file.
   ASSIGN_OR_RETURN(
       const std::unique_ptr<backup::ClusterRestore> restore,
-      BeginClusterTarget(flags_.pd_address, flags_.cluster_credentials,
-                         {.source = fmt::format("rdb {} by {}", hash, NOKV_VERSION),
-                          .description = "the import of " + Escape(inputs_[0]->name()).substr(0, 200) + (inputs_.size() > 1 ? " and other files" : ""),
-                          .timestamp = timestamp,
-                          .starts_over = flags_.starts_over},
-                         *progress_));
+      BeginClusterTarget(
+          flags_.pd_address, flags_.cluster_credentials,
+          {.source = fmt::format("rdb {} by {}", hash, NOKV_VERSION),
+           .description = "the import of " + Escape(inputs_[0]->name()).substr(0, 200) +
+                          (inputs_.size() > 1 ? " and other files" : ""),
+           .timestamp = timestamp,
+           .starts_over = flags_.starts_over},
+          *progress_));
   if (restore->is_continued()) progress_->Say("continuing an interrupted import of this file");
   absl::Status status = restore->Copy(*rows, *progress_);
   if (status.ok()) status = restore->Finish(*progress_);

@@ -92,9 +92,12 @@ class StateDisplay {
   uint64_t next_nanos_ = 0;
 };
 
-absl::StatusOr<std::unique_ptr<backup::Connection>> ConnectByTls(const backup::SourceAddress& node, const std::string& certified_host, tls::Certificates& certificates) {
+absl::StatusOr<std::unique_ptr<backup::Connection>> ConnectByTls(const backup::SourceAddress& node,
+                                                                 const std::string& certified_host,
+                                                                 tls::Certificates& certificates) {
   ASSIGN_OR_RETURN(auto connection, backup::ConnectByTcp(node.host, node.port));
-  return backup::StartTls(std::move(connection), *certificates.Current(), {.host = certified_host, .port = node.port});
+  return backup::StartTls(std::move(connection), *certificates.Current(),
+                          {.host = certified_host, .port = node.port});
 }
 
 absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
@@ -115,7 +118,8 @@ absl::StatusOr<backup::Source> SourceOfFlags(const ImportFlags& flags) {
     if (certificates == nullptr) return backup::ConnectByTcp(node.host, node.port);
     certificates->Reload().IgnoreError();  // The files of the last connection may still work.
     auto connection = ConnectByTls(node, node.host, *certificates);
-    if (!absl::IsPermissionDenied(connection.status()) || node.host == address.host) return connection;
+    if (!absl::IsPermissionDenied(connection.status()) || node.host == address.host)
+      return connection;
     // Nodes of a cluster often announce IP addresses, and share a certificate for its name.
     return ConnectByTls(node, address.host, *certificates);
   };
@@ -177,7 +181,6 @@ void PrintFollowResult(const ImportFlags& flags, const backup::FollowResult& res
     nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
                                    {"keys", result.keys},
                                    {"offset", result.offset}};
-    if (!result.is_snapshot) line["snapshot"] = false;
     if (!warning.empty()) line["warning"] = warning;
     PutUnsupported(line, unsupported);
     return PrintLine(JsonText(line, -1));

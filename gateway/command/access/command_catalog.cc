@@ -21,7 +21,6 @@ struct MissingCommands {
 constexpr std::array kMissingCommands = {
     MissingCommands{"cluster|countkeysinslot cluster|getkeysinslot cluster|links", "slow"},
     MissingCommands{"lolwut", "read fast"},
-    MissingCommands{"restore-asking", "keyspace write slow dangerous"},
     MissingCommands{
         "bgrewriteaof debug failover module|load module|loadex module|unload replicaof "
         "shutdown slaveof cluster|addslots cluster|addslotsrange cluster|bumpepoch "
@@ -151,8 +150,8 @@ std::vector<std::string_view> CategoriesOf(const Command& command) {
   const bool is_sort = command.handler == Sort || command.handler == SortRo;
   const bool is_admin =
       (flags & kAdmin) != 0 || command.handler == LastSave || command.handler == Role;
-  const bool is_for_database =
-      group == Group::kServer && (flags & (kWrite | kReadOnly)) != 0 && command.first_key == 0;
+  const bool is_for_database = group == Group::kServer && (flags & (kWrite | kReadOnly)) != 0 &&
+                               (command.first_key == 0 || command.handler == Restore);
   const bool is_for_connection = group == Group::kConnection ||
                                  command.name.starts_with("command") ||
                                  (group == Group::kCluster && !command.name.starts_with("cluster"));

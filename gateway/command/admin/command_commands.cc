@@ -14,7 +14,7 @@ namespace nokv::command {
 namespace {
 
 // The names of the flags in COMMAND INFO, in the same order as in Redis.
-constexpr std::array<std::pair<uint32_t, std::string_view>, 18> kFlagNames = {{
+constexpr std::array<std::pair<uint32_t, std::string_view>, 19> kFlagNames = {{
     {kWrite, "write"},
     {kReadOnly, "readonly"},
     {kDenyOom, "denyoom"},
@@ -26,6 +26,7 @@ constexpr std::array<std::pair<uint32_t, std::string_view>, 18> kFlagNames = {{
     {kStale, "stale"},
     {kSkipMonitor, "skip_monitor"},
     {kSkipSlowlog, "skip_slowlog"},
+    {kAsking, "asking"},
     {kFast, "fast"},
     {kNoAuth, "no_auth"},
     {kNoMandatoryKeys, "no_mandatory_keys"},

@@ -128,6 +128,11 @@ absl::Status PSync(Call& call) {
 absl::Status Sync(Call& call) {
   if (!CheckHasSaves(call)) return absl::OkStatus();
   SyncRequest& request = call.host.saves->SyncOf(call.session.id);
+  // `redis-cli --cluster backup` sends CLUSTER NODES, and then SYNC without options. The files must
+  // fit those replies, even if a gateway has joined or left since.
+  if (call.session.shown_slots && !request.is_rdb_only && !request.accepts_end_mark) {
+    request = {.accepts_end_mark = true, .is_rdb_only = true, .slots = call.session.shown_slots};
+  }
   if (!MayReadAllKeys(call)) {
     call.reply.Error("NOPERM NoKV: SYNC sends all data, but this user may not read all keys");
   } else if (!request.is_rdb_only) {

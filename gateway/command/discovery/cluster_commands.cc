@@ -95,7 +95,9 @@ absl::Status ClusterNodes(Call& call) {
                         shard.slots.end - 1);
   }
   // Clients expect a line with `myself`, even from a gateway that leaves.
-  if (membership.OwnSlots() == SlotRange()) text += NodeLine(call, membership.own()) + "\n";
+  const SlotRange own = membership.OwnSlots();
+  if (own == SlotRange()) text += NodeLine(call, membership.own()) + "\n";
+  call.session.shown_slots = {own.start, own.end};
   call.reply.Verbatim(text);
   return absl::OkStatus();
 }

@@ -14,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 namespace nokv::command {
 
@@ -29,7 +30,8 @@ struct SyncRequest {
   bool is_rdb_only = false;       // It doesn't want the later changes.
   bool wants_keys = true;
   bool wants_functions = true;
-  bool is_due = false;  // It has sent SYNC.
+  std::optional<std::pair<int, int>> slots = {};  // As in RdbContent.
+  bool is_due = false;                            // It has sent SYNC.
 };
 
 class Saves {

@@ -62,7 +62,6 @@ struct FollowResult {
   uint64_t keys = 0;
   // The target equals the source at this replication offset. For a Redis Cluster it is a sum.
   uint64_t offset = 0;
-  bool is_snapshot = true;  // False if a master was read with SCAN and DUMP.
   // The source got writes after the user had asked for the end. So it may have got more since.
   bool source_was_written = false;
 };

@@ -1,8 +1,8 @@
 #include "ops/import/follow/follower.h"
 
 #include "ops/import/follow/copy_directory.h"
-#include "ops/import/follow/full_copy.h"
 #include "ops/import/follow/feed.h"
+#include "ops/import/follow/full_copy.h"
 #include "ops/import/follow/replica.h"
 #include "ops/import/follow/shipper.h"
 
@@ -27,7 +27,10 @@ class Follower {
  public:
   Follower(FollowOptions options, CopyDirectory& directory, Unsupported* unsupported,
            Progress& progress)
-      : options_(std::move(options)), directory_(directory), unsupported_(unsupported), progress_(progress) {}
+      : options_(std::move(options)),
+        directory_(directory),
+        unsupported_(unsupported),
+        progress_(progress) {}
 
   absl::StatusOr<FollowResult> Run();
 
@@ -63,13 +66,13 @@ class Follower {
   Progress& progress_;
   std::unique_ptr<Executor> threads_;
   std::unique_ptr<SourceCluster> shards_;  // Null for a single server.
-  std::unique_ptr<Replica> replica_;  // Null while a full copy is needed.
+  std::unique_ptr<Replica> replica_;       // Null while a full copy is needed.
   std::optional<Shipper> shipper_;
   std::deque<Feed> feeds_;
 
   std::optional<FollowState> state_;
   uint64_t next_show_nanos_ = 0;
-  bool has_caught_up_ = false;  // Since the last full copy.
+  bool has_caught_up_ = false;      // Since the last full copy.
   std::optional<uint64_t> ending_;  // The time at which the user has asked for the end.
 };
 
@@ -129,7 +132,8 @@ absl::Status Follower::Prepare() {
 absl::Status Follower::Discover() {
   progress_.BeginStep("waiting for the source", 0);
   const auto discover = [this](const std::atomic<bool>& is_stopped) -> absl::Status {
-    ASSIGN_OR_RETURN(shards_, SourceCluster::Discover(options_.source, options_.clock, progress_, is_stopped));
+    ASSIGN_OR_RETURN(
+        shards_, SourceCluster::Discover(options_.source, options_.clock, progress_, is_stopped));
     return absl::OkStatus();
   };
   RETURN_IF_ERROR(Await(discover));
@@ -140,16 +144,19 @@ absl::Status Follower::Discover() {
   const auto has_same_slots = [](const Position& position, const Feed& feed) {
     return position.slots_checksum == feed.file_position().slots_checksum;
   };
-  if (stored.empty() || std::equal(stored.begin(), stored.end(), feeds_.begin(), feeds_.end(), has_same_slots)) {
+  if (stored.empty() ||
+      std::equal(stored.begin(), stored.end(), feeds_.begin(), feeds_.end(), has_same_slots)) {
     return absl::OkStatus();
   }
   return AlreadyExistsError(
-      "{} has an unfinished copy of another source, or slots of the Redis Cluster have moved since\nadd --start-over to replace it",
+      "{} has an unfinished copy of another source, or slots of the Redis Cluster have moved "
+      "since\nadd --start-over to replace it",
       options_.database.directory);
 }
 
 absl::Status Follower::OpenReplica() {
-  ASSIGN_OR_RETURN(replica_, Replica::Open(options_, directory_, shards_.get(), unsupported_, progress_));
+  ASSIGN_OR_RETURN(replica_,
+                   Replica::Open(options_, directory_, shards_.get(), unsupported_, progress_));
   return absl::OkStatus();
 }
 
@@ -214,7 +221,8 @@ absl::Status Follower::CopyAnew() {
   has_caught_up_ = false;
   Show(FollowState::kCopying, std::nullopt);
   for (bool is_stored = false; !is_stored;) {
-    ASSIGN_OR_RETURN(is_stored, FullCopy(options_, feeds_, progress_).Store(directory_, unsupported_));
+    ASSIGN_OR_RETURN(is_stored,
+                     FullCopy(options_, feeds_, progress_).Store(directory_, unsupported_));
   }
   RETURN_IF_ERROR(OpenReplica());
   StartShipping();
@@ -263,7 +271,8 @@ void Follower::ShowStanding() {
     lag.seconds = std::max(lag.seconds, standing->lag.seconds);
     is_behind |= standing->stale_seconds.value_or(limit) >= limit;
   }
-  if (ending_) return Show(FollowState::kFinishing, is_connected ? std::optional(lag) : std::nullopt);
+  if (ending_)
+    return Show(FollowState::kFinishing, is_connected ? std::optional(lag) : std::nullopt);
   if (!is_connected) {
     if (state_ && state_ != FollowState::kCopying) Show(FollowState::kDisconnected, std::nullopt);
     return;
@@ -307,7 +316,6 @@ absl::Status Follower::AwaitShipper(uint64_t offset) {
 
 absl::StatusOr<FollowResult> Follower::Finish() {
   FollowResult result{.keys = replica_->keys(), .offset = applied_offset()};
-  for (const Position& position : replica_->positions()) result.is_snapshot &= position.id != kScanId;
   for (size_t i = 0; i < feeds_.size(); ++i) {
     result.source_was_written |= feeds_[i].IsLate(replica_->last_write_offset(i));
   }

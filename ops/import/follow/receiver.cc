@@ -101,7 +101,8 @@ absl::Status Receiver::Connect() {
 
 absl::Status Receiver::CheckSource(const SourceInfo& info) {
   if (info.is_cluster && options_.source.shard_name.empty()) {
-    return FailedPreconditionError("{} has become a node of a Redis Cluster\nadd --start-over", name_);
+    return FailedPreconditionError("{} has become a node of a Redis Cluster\nadd --start-over",
+                                   name_);
   }
   if (info.is_loading) return UnavailableError("the server is loading its data");
   if (position_ && !info.has_keys && info.id != position_->id &&

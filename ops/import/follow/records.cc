@@ -39,8 +39,9 @@ absl::StatusOr<Positions> ReadPositions(const CopyDatabase& copy) {
   Decoder decoder(*record);
   uint64_t version = 0;
   uint64_t for_cluster = 0;
-  bool is_usable = decoder.Varint(&version) && (version == kFollowVersion || version == kShardsVersion) &&
-                         decoder.Varint(&for_cluster) && (for_cluster == 1) == copy.is_for_cluster;
+  bool is_usable = decoder.Varint(&version) &&
+                   (version == kFollowVersion || version == kShardsVersion) &&
+                   decoder.Varint(&for_cluster) && (for_cluster == 1) == copy.is_for_cluster;
   Positions positions;
   while (is_usable && decoder.remaining() > 0) {
     Position& position = positions.emplace_back();
@@ -50,7 +51,8 @@ absl::StatusOr<Positions> ReadPositions(const CopyDatabase& copy) {
       break;
     }
     std::string_view id;
-    is_usable = is_usable && decoder.Varint(&position.slots_checksum) && decoder.LengthPrefixed(&id);
+    is_usable =
+        is_usable && decoder.Varint(&position.slots_checksum) && decoder.LengthPrefixed(&id);
     position.id = id;
   }
   return is_usable ? positions : Positions();

@@ -42,9 +42,9 @@ struct CopyDatabase {
 
 // A place in the source's commands. It is never inside a MULTI block.
 struct Position {
-  std::string id = {};    // The replication ID.
-  uint64_t offset = 0;    // The number of bytes before this place.
-  uint64_t database = 0;  // The last SELECT.
+  std::string id = {};          // The replication ID.
+  uint64_t offset = 0;          // The number of bytes before this place.
+  uint64_t database = 0;        // The last SELECT.
   uint64_t slots_checksum = 0;  // Identifies a shard of a Redis Cluster. 0 for a single server.
 };
 

@@ -20,16 +20,19 @@ Words WordsOf(const CommandRun& run, const CommandRun::Entry& entry) {
 
 Replica::Replica(CopyDirectory& directory, const SourceCluster* cluster)
     : copy_(directory.copy()),
-cluster_(cluster), positions_(directory.positions()),
+      cluster_(cluster),
+      positions_(directory.positions()),
       skipped_(copy_),
       outbox_(copy_),
       hooked_(copy_.db,
-              [this](WriteBatch* batch, const WriteOptions& how) { return Write(batch, how); }), last_write_offsets_(positions_.size()) {
+              [this](WriteBatch* batch, const WriteOptions& how) { return Write(batch, how); }),
+      last_write_offsets_(positions_.size()) {
   for (const Position& position : positions_) queues_.emplace_back(position.offset);
 }
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Open(const FollowOptions& options,
-                                                       CopyDirectory& directory, const SourceCluster* cluster,
+                                                       CopyDirectory& directory,
+                                                       const SourceCluster* cluster,
                                                        Unsupported* unsupported,
                                                        Progress& progress) {
   std::unique_ptr<Replica> replica(new Replica(directory, cluster));
@@ -130,7 +133,8 @@ absl::Status Replica::Run(size_t, backend::Keyspace& keyspace) {
 absl::Status Replica::ApplyCommand(Words words, backend::Keyspace& keyspace, uint64_t* database) {
   if (cluster_ == nullptr) return applier_->Apply(words, keyspace, database);
   RETURN_IF_ERROR(cluster_->CheckCommand(shard_, words));
-  if (words.size() == 3 && command::IsWord(words[0], "function") && command::IsWord(words[1], "load")) {
+  if (words.size() == 3 && command::IsWord(words[0], "function") &&
+      command::IsWord(words[1], "load")) {
     // Clients load a library at each master, but the copy has it once.
     const std::string_view replacing[] = {words[0], words[1], "replace", words[2]};
     return applier_->Apply(replacing, keyspace, database);

@@ -25,14 +25,16 @@ namespace nokv::backup {
 class Replica : private backend::CommandBatch {
  public:
   // `directory` must have positions. Without `skips_unsupported`, content that NoKV doesn't
-  // support is added to `unsupported`. The references must outlive the replica. `cluster` is null for a single server.
+  // support is added to `unsupported`. The references must outlive the replica. `cluster` is null
+  // for a single server.
   static absl::StatusOr<std::unique_ptr<Replica>> Open(const FollowOptions& options,
-                                                       CopyDirectory& directory, const SourceCluster* cluster,
+                                                       CopyDirectory& directory,
+                                                       const SourceCluster* cluster,
                                                        Unsupported* unsupported,
                                                        Progress& progress);
 
-  // Takes the next bytes of a shard's commands. Fails as CommandApplier::Apply(), or with the database's
-  // status. Then destroy the replica: the stored position is before the failed command.
+  // Takes the next bytes of a shard's commands. Fails as CommandApplier::Apply(), or with the
+  // database's status. Then destroy the replica: the stored position is before the failed command.
   absl::Status Apply(size_t shard, std::string_view bytes);
 
   // Removes some records of deleted values. A gateway removes those that are left.
@@ -79,8 +81,8 @@ class Replica : private backend::CommandBatch {
   std::optional<CommandApplier> applier_;
 
   CommandRun run_;
-  size_t shard_ = 0;  // Has sent `run_`.
-  size_t applied_ = 0;                 // How many commands of `run_` have run.
+  size_t shard_ = 0;                    // Has sent `run_`.
+  size_t applied_ = 0;                  // How many commands of `run_` have run.
   std::optional<Positions> unwritten_;  // The positions after them, until they are written.
   absl::Status failure_;
 

@@ -31,7 +31,8 @@ struct ThreeShards {
       std::string& nodes = Node(asked.first).nodes;
       nodes.clear();
       for (const auto& [host, line] : lines) {
-        nodes += fmt::format("{0} {0}:1@2 {1}{2}\n", host, host == asked.first ? "myself," : "", line);
+        nodes +=
+            fmt::format("{0} {0}:1@2 {1}{2}\n", host, host == asked.first ? "myself," : "", line);
       }
     }
   }
@@ -74,7 +75,8 @@ TEST_CASE_METHOD(ThreeShards, "each shard continues at its own position", "[foll
   for (const char* host : {"a", "b", "c"}) CHECK(Node(host).full_copies == 1);
 }
 
-TEST_CASE_METHOD(ThreeShards, "a master that was cut off is left for its successor", "[follow][shards]") {
+TEST_CASE_METHOD(ThreeShards, "a master that was cut off is left for its successor",
+                 "[follow][shards]") {
   if (GENERATE(false, true)) copy.cluster.emplace();
   const bool loses_write = GENERATE(false, true);
   Node("a").Write({"INCR a"});
@@ -103,16 +105,15 @@ TEST_CASE_METHOD(ThreeShards, "a file of one shard may break off", "[follow][sha
 }
 
 TEST_CASE_METHOD(ThreeShards, "moving slots stop the import for good", "[follow][shards]") {
-  const std::function<void()> signs[] = {
-      [&] { lines["b"] += " [3300->-new]"; },
-      [&] { lines["b"] = "master - 0 0 2 connected 0-3000"; },
-      [&] { lines["new"] = "master - 0 0 4 connected 3300"; },
-      [&] { Node("a").Write({"SET b 2"}); },
-      [&] { Node("a").Write({"CLUSTER SYNCSLOTS ACK"}); },
-      [&] {
-        Node("a").file = FileWithKey('b');
-        Node("a").Write({"FLUSHALL"});
-      }};
+  const std::function<void()> signs[] = {[&] { lines["b"] += " [3300->-new]"; },
+                                         [&] { lines["b"] = "master - 0 0 2 connected 0-3000"; },
+                                         [&] { lines["new"] = "master - 0 0 4 connected 3300"; },
+                                         [&] { Node("a").Write({"SET b 2"}); },
+                                         [&] { Node("a").Write({"CLUSTER SYNCSLOTS ACK"}); },
+                                         [&] {
+                                           Node("a").file = FileWithKey('b');
+                                           Node("a").Write({"FLUSHALL"});
+                                         }};
   const size_t sign = GENERATE(range<size_t>(0, 6));
   const auto move = [&] {
     signs[sign]();

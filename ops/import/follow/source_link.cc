@@ -46,7 +46,8 @@ absl::Status CannotCopy(const Source& source, const absl::Status& cause, bool ha
   // A server with TLS closes a connection without it, and gives no reason.
   const bool may_need_tls = !has_answered && !source.address.uses_tls && source.shard_name.empty();
   return UnavailableError("cannot copy {}: {}\ncheck the address, and that the server is ready{}",
-                          source.Name(), StdView(cause.message()), may_need_tls ? "; for TLS, write rediss://" : "");
+                          source.Name(), StdView(cause.message()),
+                          may_need_tls ? "; for TLS, write rediss://" : "");
 }
 
 std::string Printable(std::string_view text) {
@@ -113,7 +114,8 @@ absl::StatusOr<std::string> SourceLink::Ask(std::initializer_list<std::string_vi
   }
 }
 
-absl::StatusOr<std::string> SourceLink::AskText(std::string_view command, std::string_view argument) {
+absl::StatusOr<std::string> SourceLink::AskText(std::string_view command,
+                                                std::string_view argument) {
   ASSIGN_OR_RETURN(const std::string line, Ask({command, argument}));
   if (!line.starts_with('$')) return Refusal(command, line);
   const int64_t length = resp::ParseInteger(std::string_view(line).substr(1)).value_or(-1);

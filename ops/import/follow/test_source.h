@@ -169,7 +169,8 @@ class MemoryRestore final : public ClusterRestore {
 class Import final : public Progress {
  public:
   absl::StatusOr<FollowResult> Run(const std::function<void(FollowOptions&)>& change = {}) {
-    const auto connect = [this](const SourceAddress& address) -> absl::StatusOr<std::unique_ptr<Connection>> {
+    const auto connect =
+        [this](const SourceAddress& address) -> absl::StatusOr<std::unique_ptr<Connection>> {
       ScriptedRedis& node = address.host == "source" ? redis : other_nodes.at(address.host);
       if (!node.is_reachable) return UnavailableError("refused");
       return std::make_unique<ScriptedConnection>(node, clock);

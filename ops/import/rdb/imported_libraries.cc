@@ -62,7 +62,9 @@ absl::Status ImportedLibraries::Add(std::string_view source) {
                               StdView(status.message()).substr(0, kLibraryTextBytesMax));
 }
 
-size_t ImportedLibraries::size() const { return loaded_ == nullptr ? 0 : loaded_->libraries.all().size(); }
+size_t ImportedLibraries::size() const {
+  return loaded_ == nullptr ? 0 : loaded_->libraries.all().size();
+}
 
 absl::Status ImportedLibraries::Store(
     absl::FunctionRef<absl::Status(std::string_view key, std::string_view text)> put) const {

@@ -19,7 +19,8 @@ class ImportedLibraries {
   explicit ImportedLibraries(Clock& clock);
   ~ImportedLibraries();
 
-  // An error names the library and its problem. The library is then left out. A repeated library is ignored if its code is the same.
+  // An error names the library and its problem. The library is then left out. A repeated library is
+  // ignored if its code is the same.
   absl::Status Add(std::string_view source);
 
   size_t size() const;

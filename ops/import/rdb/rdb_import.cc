@@ -67,8 +67,10 @@ absl::Status KeyComesTwice(std::string_view row_key, size_t files) {
         backend::DatabaseOf(row_key));
   }
   if (files > 1) {
-    return DataLossError("{} is in two of the RDB files\nname one file for each master and none of a replica, saved while no slots move",
-                       KeyForMessage(twice->database, twice->key));
+    return DataLossError(
+        "{} is in two of the RDB files\nname one file for each master and none of a replica, saved "
+        "while no slots move",
+        KeyForMessage(twice->database, twice->key));
   }
   return DataLossError("the RDB file is damaged: {} comes twice",
                        KeyForMessage(twice->database, twice->key));
@@ -137,7 +139,8 @@ class RdbImport {
 
 absl::Status RdbImport::Read(const ImportedFile& file) {
   ReportedSource source(*file.bytes, progress_);
-  ASSIGN_OR_RETURN(const std::unique_ptr<command::RdbReader> reader, command::RdbReader::Open(source));
+  ASSIGN_OR_RETURN(const std::unique_ptr<command::RdbReader> reader,
+                   command::RdbReader::Open(source));
   report_.stream_databases.push_back(0);
   RdbItem item;
   do {
@@ -278,7 +281,8 @@ absl::StatusOr<ImportReport> ImportRdb(std::span<const ImportedFile> files, DB& 
   for (const ImportedFile& file : files) {
     const absl::Status status = import.Read(file);
     if (!file.name.empty() && (absl::IsDataLoss(status) || absl::IsUnimplemented(status))) {
-      return absl::Status(status.code(), AbslView(fmt::format("{}: {}", file.name, StdView(status.message()))));
+      return absl::Status(status.code(),
+                          AbslView(fmt::format("{}: {}", file.name, StdView(status.message()))));
     }
     RETURN_IF_ERROR(status);
   }

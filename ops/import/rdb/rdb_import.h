@@ -26,7 +26,8 @@ inline constexpr size_t kClusterPayloadBytesMax = 6 << 20;
 struct ImportedFile {
   command::ByteSource* bytes = nullptr;
   std::string name = {};  // If set, errors about the file's format begin with it.
-  std::function<absl::Status(std::string_view key)> check_key = {};  // If set, it can end the import.
+  std::function<absl::Status(std::string_view key)> check_key =
+      {};  // If set, it can end the import.
 };
 
 struct ImportOptions {
@@ -55,7 +56,8 @@ struct ImportReport {
 // The data is durable when this returns OK. After an error, discard the database and the files in
 // the scratch directory. Content that NoKV doesn't support is added to `unsupported`. Without
 // `skips_unsupported`, the import then only reads on to find all of it, and fails with
-// FailedPrecondition. DataLoss if a key comes twice, also in different files. Equal libraries count as one.
+// FailedPrecondition. DataLoss if a key comes twice, also in different files. Equal libraries count
+// as one.
 //
 // With `is_for_cluster`, each import of a file gives the same rows, except for expired objects
 // without records. So a restore can continue with the rows of a later import.
