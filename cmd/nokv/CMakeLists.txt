@@ -35,9 +35,9 @@ nokv_binary(nokv
     transfer/backup_embedded.cc transfer/backup_place.cc transfer/restore_source.cc
     transfer/copy_source.cc transfer/import.cc transfer/import_file.cc transfer/import_input.cc
     transfer/import_server.cc transfer/progress_line.cc
-    users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc
+    users/auth.cc users/user.cc users/user_command.cc users/user_edits.cc users/user_import.cc
   DEPS nokv::backup_archive nokv::backup_embedded nokv::backup_follow nokv::backup_import
-    nokv::backup_changes nokv::backup_partial
+    nokv::backup_changes nokv::backup_partial nokv::gateway_acl nokv::gateway_command
     nokv::cli_access nokv::cli_text nokv::config nokv::daemon nokv::directory_owner nokv::engine
     nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::stored_key nokv::tls nokv::vfs
     nokv::backup_s3 nokv::doctor CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)

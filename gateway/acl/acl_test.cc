@@ -1,3 +1,4 @@
+#include "gateway/acl/acl_file.h"
 #include "gateway/acl/denial_log.h"
 #include "gateway/acl/permissions.h"
 #include "gateway/acl/user_edit.h"
@@ -19,6 +20,10 @@ const Catalog& SmallCatalog() {
                                 {.name = "config|set", .categories = {"admin", "slow"}},
                                 {.name = "del", .categories = {"write", "slow"}},
                                 {.name = "get", .categories = {"read", "string", "fast"}},
+                                {.name = "getdel",
+                                 .categories = {"write"},
+                                 .is_in_redis = false,
+                                 .equivalents = {"del", "get"}},
                                 {.name = "select", .categories = {"fast"}},
                                 {.name = "set", .categories = {"write", "string", "slow"}},
                                 {.name = "strlen", .categories = {"read", "string", "fast"}}});
@@ -67,9 +72,10 @@ TEST_CASE("commands are described by the categories that fit, and then one by on
 }
 
 TEST_CASE("stored rules give the same rules again", "[acl]") {
-  const std::string_view rules = GENERATE(
-      as<std::string_view>(), "", "reset", "%R~* %W~* ~a", "~a) (~b)) (&( +get|x)", "~ & +@admin",
-      "skip-sanitize-payload allkeys allchannels +@all -config +config|get ()");
+  const std::string_view rules =
+      GENERATE(as<std::string_view>(), "", "reset", "%R~* %W~* ~a", "~a) (~b)) (&( +get|x)",
+               "~ & +@admin", "+@write (+@all -del db=1,3) (resetdbs -@json)",
+               "skip-sanitize-payload allkeys allchannels +@all -config +config|get ()");
   const users::User user = UserWith(rules);
   const absl::StatusOr<Rules> decoded = DecodeRules(SmallCatalog(), user.redis_rules);
   REQUIRE(decoded.ok());
@@ -94,6 +100,40 @@ TEST_CASE("rules that can't be read allow nothing until they are reset", "[acl]"
   CHECK(DenialOf(user, "get a", kRead));
   CHECK_FALSE(Edited(user, "+set").ok());
   CHECK(Edited(user, "reset +set").ok());
+}
+
+TEST_CASE("stored rules name only the commands that the operator has named", "[acl]") {
+  CHECK(UserWith("alldbs +del +SET +@json +delex").redis_rules == "resetchannels -@all +del +set");
+  CHECK(UserWith("+@all -set -@admin +set").redis_rules == "resetchannels +@all -@admin +set");
+}
+
+TEST_CASE("denials of other servers' commands are kept, and misspelt ones refused", "[acl]") {
+  CHECK(CommandsOf("+@all -@json -FT.DROP -hotkeys|get") == "+@all -@json -ft.drop -hotkeys|get");
+  CHECK(CommandsOf("+@all -delex +delex") == "+@all");
+  for (const char* rule : {"-dell", "-del.", "-@jsn", "-", "db=", "db=1,", "db=-1", "db=1x"}) {
+    CHECK_FALSE(ErrorOf(rule).empty());
+  }
+}
+
+TEST_CASE("a newer command adds no power to rules that an older program has stored", "[acl]") {
+  const users::User old{.name = "u", .redis_rules = "~* resetchannels +@all -del"};
+  CHECK(DenialOf(old, "getdel a", kWrite));
+  CHECK(Edited(old, "-set")->redis_rules == old.redis_rules + " -set");
+  CHECK_FALSE(DenialOf(*Edited(old, "+del"), "getdel a", kWrite));
+  CHECK_FALSE(DenialOf(*Edited(old, "+getdel"), "getdel a", kWrite));
+  CHECK_FALSE(DenialOf(UserWith("~* +@all -del"), "getdel a", kWrite));
+}
+
+TEST_CASE("users are read from an ACL file and from the output of redis-cli", "[acl]") {
+  const auto parse = [](std::string_view text) { return ParseAclFile(SmallCatalog(), text, {}); };
+  const auto all = parse("# note\r\n\n user a on  ~it's +get\r\n 2) \"user b ~\\\"\\x41\"");
+  REQUIRE(all.ok());
+  CHECK(*all == std::vector<users::User>{
+                    {.name = "a", .redis_rules = "~it's resetchannels -@all +get"},
+                    {.name = "b", .is_enabled = false, .redis_rules = "~\"A resetchannels -@all"}});
+  for (const char* text : {"user a\nuser a", "\nuser", "\nport 1", "user a\nuser b -dell"}) {
+    CHECK(StdView(parse(text).status().message()).starts_with("line 2: "));
+  }
 }
 
 TEST_CASE("a password is removed by its text, its digest or its shown hash", "[acl]") {

@@ -14,6 +14,22 @@ std::optional<size_t> FindCategory(std::string_view name) {
   return std::nullopt;
 }
 
+bool IsForeignName(std::string_view name) {
+  constexpr std::string_view kNames =
+      "@array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk "
+      "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+      "armset arnext arop arring arscan arseek arset blmovem client|capa client|import-source "
+      "client|no-touch cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations "
+      "cluster|migrateslots cluster|migration cluster|myshardid cluster|slot-stats "
+      "cluster|syncslots clusterscan commandlog delex delifeq digest himport hotkeys increx lmovem "
+      "script|show sflush trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks "
+      "vrandmember vrange vrem vsetattr vsim waitaof xackdel xcfgset xdelex xidmprecord xnack";
+  const std::string_view parent = name.substr(0, name.find('|'));
+  // Modules name their commands like json.get.
+  const bool is_of_module = parent.find('.') < parent.size() - 1 && !parent.starts_with('.');
+  return is_of_module || command::HasWord(kNames, name) || command::HasWord(kNames, parent);
+}
+
 Catalog::Catalog(std::span<const CatalogEntry> entries) : families_(entries.size()) {
   NOKV_CHECK(entries.size() <= kCommandsMax);
   for (size_t place = 0; place < entries.size(); ++place) {
@@ -31,6 +47,9 @@ Catalog::Catalog(std::span<const CatalogEntry> entries) : families_(entries.size
       const size_t category = FindCategory(name).value_or(kCategories.size());
       NOKV_CHECK(category < kCategories.size());
       members_[category] |= families_[place];
+    }
+    for (const std::string_view name : entries[place].equivalents) {
+      equivalents_[place][places_.at(name)] = true;
     }
   }
   for (const auto& [name, place] : places_) alphabetical_places_.push_back(place);

@@ -28,11 +28,18 @@ inline constexpr std::array<std::string_view, 21> kCategories = {
 // Returns the index in kCategories. Ignores case.
 std::optional<size_t> FindCategory(std::string_view name);
 
+// True for a command or an @category of Redis 8, Valkey 9 or a module that the catalog may lack.
+// `name` is in lower case. Other unknown names are errors, because a misspelt denial denies
+// nothing.
+bool IsForeignName(std::string_view name);
+
 struct CatalogEntry {
   std::string_view name;  // In lower case; "client|id" for a subcommand, which follows its command.
   std::vector<std::string_view> categories = {};
   bool is_always_allowed = false;  // Rules don't apply to AUTH, for example.
   bool is_in_redis = true;         // Only these commands decide how rules are described.
+  // For a command that is newer than Redis 7.0: older ones that together can do as much.
+  std::vector<std::string_view> equivalents = {};
 };
 
 class Catalog {
@@ -60,6 +67,9 @@ class Catalog {
 
   const CommandSet& in_redis() const { return in_redis_; }
 
+  // By place, for the commands that have some.
+  const std::map<size_t, CommandSet>& equivalents() const { return equivalents_; }
+
  private:
   std::vector<std::string_view> names_;
   std::map<std::string_view, size_t> places_;
@@ -69,6 +79,7 @@ class Catalog {
   CommandSet all_;
   CommandSet always_allowed_;
   CommandSet in_redis_;
+  std::map<size_t, CommandSet> equivalents_;
 };
 
 }  // namespace nokv::acl

@@ -3,6 +3,8 @@
 #include "gateway/text/words.h"
 #include "lib/auth/users/user.h"
 
+#include <set>
+
 namespace nokv::acl {
 
 std::string EncodeRules(const Rules& rules) {
@@ -18,17 +20,23 @@ std::string EncodeRules(const Rules& rules) {
 absl::StatusOr<Rules> DecodeRules(const Catalog& catalog, std::string_view text) {
   Rules rules(catalog);
   bool is_open = false;
+  std::set<size_t> given;  // These selectors are certainly not derived.
   for (const std::string_view word : command::SplitWords(text)) {
+    const size_t index = is_open ? rules.selectors.size() - 1 : 0;
+    if (word == "allcommands" || word == "nocommands") given.insert(index);
     if (word == (is_open ? ")" : "(")) {
       is_open = !is_open;
       if (is_open) rules.selectors.emplace_back(catalog);
     } else if (word == kSanitizes || word == kSkipsSanitizing) {
       rules.payload_flag = word == kSanitizes ? kSanitizes : kSkipsSanitizing;
-    } else if (!(is_open ? rules.selectors.back() : rules.selectors.front()).Apply(word).ok()) {
+    } else if (!rules.selectors[index].Apply(word).ok()) {
       return DataLossError("this program doesn't know the rule {}", users::Quoted(word));
     }
   }
   if (is_open) return DataLossError("a selector has no end");
+  for (size_t i = 0; i < rules.selectors.size(); ++i) {
+    if (!given.contains(i)) rules.selectors[i].WithholdNewerCommands();
+  }
   return rules;
 }
 

@@ -6,6 +6,13 @@
 // Single spaces separate the words. A parenthesis is a word of its own, because a pattern can end
 // with one. The empty text allows nothing.
 //
+// Rules for commands are stored as they were given. So older programs can read them, unless the
+// operator has named something newer. Those programs store rules that they derive from the allowed
+// commands, and such a category may now have a member that nobody meant to allow. So after +@all or
+// -@all, a category allows HGETDEL only together with its equivalents, HGET and HDEL. Where that
+// would change given rules, they begin with `allcommands` or `nocommands`, which derived ones never
+// do.
+//
 // Thread-safety: values and pure functions.
 #pragma once
 

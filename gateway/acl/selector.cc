@@ -3,6 +3,7 @@
 #include "gateway/text/words.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 namespace nokv::acl {
@@ -11,6 +12,7 @@ namespace {
 using command::IsWord;
 
 constexpr size_t kFirstArgumentsMax = 1000;  // For each command.
+constexpr size_t kCommandRulesMax = 1000;
 
 absl::Status BadSyntax() { return InvalidArgumentError("Syntax error"); }
 
@@ -51,6 +53,16 @@ std::optional<size_t> BestCategory(const Catalog& catalog, const CommandSet& lef
 }
 
 }  // namespace
+
+std::vector<std::string_view> SplitAtSpaces(std::string_view text) {
+  std::vector<std::string_view> words;
+  while (!text.empty()) {
+    const size_t size = std::min(text.find_first_of(kSpaces), text.size());
+    if (size > 0) words.push_back(text.substr(0, size));
+    text.remove_prefix(std::min(size + 1, text.size()));
+  }
+  return words;
+}
 
 void AppendWord(std::string_view word, std::string& text) {
   if (!text.empty()) text += ' ';
@@ -98,6 +110,11 @@ absl::Status Selector::Apply(std::string_view rule) {
     channels_ = {};
     return absl::OkStatus();
   }
+  if (IsWord(rule, "alldbs") || IsWord(rule, "resetdbs")) {
+    databases_ = IsWord(rule, "alldbs") ? kAllDatabases : 0;
+    return absl::OkStatus();
+  }
+  if (IsWord(rule.substr(0, 3), "db=")) return ApplyDatabases(rule.substr(3));
   if (IsWord(rule, "allcommands")) return ApplyCommands("@all", true);
   if (IsWord(rule, "nocommands")) return ApplyCommands("@all", false);
   if (rule.starts_with('~') || rule.starts_with('%')) return ApplyKeys(rule);
@@ -144,22 +161,55 @@ void Selector::AddChannels(std::string_view glob) {
   if (!has_all_channels_) channels_.Add(glob, 0);
 }
 
+absl::Status Selector::ApplyDatabases(std::string_view numbers) {
+  databases_ = 0;
+  const char* const end = numbers.data() + numbers.size();
+  for (const char* at = numbers.data();; ++at) {
+    uint32_t number = 0;
+    const std::from_chars_result read = std::from_chars(at, end, number);
+    at = read.ptr;
+    if (read.ec != std::errc() || (at != end && *at != ',')) return BadSyntax();
+    databases_ |= DatabaseBit(number);
+    if (at == end) return absl::OkStatus();
+  }
+}
+
 absl::Status Selector::ApplyCommands(std::string_view name, bool allows) {
-  if (IsWord(name, "@all")) {
+  const std::string lowered = command::Lowered(name);
+  bool is_kept = true;
+  if (lowered == "@all") {
     allows_new_commands_ = allows;
     Change(catalog_->all(), allows);
-  } else if (name.starts_with('@')) {
-    const std::optional<size_t> category = FindCategory(name.substr(1));
-    if (!category) return UnknownName();
+    command_rules_.clear();
+    is_kept = false;
+  } else if (const auto category = FindCategory(name.starts_with('@') ? name.substr(1) : "")) {
     Change(catalog_->MembersOf(*category), allows);
   } else if (const std::optional<size_t> place = catalog_->Find(name)) {
     Change(catalog_->FamilyOf(*place), allows);
+  } else if (!name.empty() && !HasSpace(name) && IsForeignName(lowered)) {
+    is_kept = !allows;  // A denial must hold if a later version has the command.
   } else {
     const size_t bar = name.rfind('|');
     if (!allows || bar == std::string_view::npos) return UnknownName();
     return AllowFirstArgument(name.substr(0, bar), name.substr(bar + 1));
   }
-  return absl::OkStatus();
+  std::erase_if(command_rules_, [&](std::string_view rule) { return rule.substr(1) == lowered; });
+  if (is_kept) command_rules_.push_back(fmt::format("{}{}", allows ? '+' : '-', lowered));
+  if (withheld_.any()) WithholdNewerCommands();
+  if (command_rules_.size() <= kCommandRulesMax) return absl::OkStatus();
+  return InvalidArgumentError("A selector can name at most {} commands", kCommandRulesMax);
+}
+
+// Returns the newer commands that only a category allows, and whose equivalents are not all
+// allowed.
+CommandSet Selector::CommandsBeyondOlderOnes() const {
+  CommandSet beyond;
+  for (const auto& [place, older] : catalog_->equivalents()) {
+    beyond[place] = commands_[place] && (older & ~commands_).any() &&
+                    std::count(command_rules_.begin(), command_rules_.end(),
+                               fmt::format("+{}", catalog_->NameOf(place))) == 0;
+  }
+  return beyond;
 }
 
 absl::Status Selector::AllowFirstArgument(std::string_view name, std::string_view argument) {
@@ -187,7 +237,8 @@ void Selector::Change(const CommandSet& commands, bool allows) {
 }
 
 bool Selector::AllowsCommand(const Request& request) const {
-  if (commands_[request.command] || catalog_->always_allowed()[request.command]) return true;
+  if (commands_[request.command]) return !withheld_[request.command];
+  if (catalog_->always_allowed()[request.command]) return true;
   const auto found = first_arguments_.find(request.command);
   if (found == first_arguments_.end() || request.words.size() < 2) return false;
   return std::any_of(found->second.begin(), found->second.end(), [&](const std::string& argument) {
@@ -203,6 +254,7 @@ bool Selector::AllowsChannel(std::string_view name, bool is_pattern) const {
 
 std::optional<Denial> Selector::Check(const Request& request) const {
   if (!AllowsCommand(request)) return Denial{.reason = Reason::kCommand};
+  if ((request.databases & ~databases_) != 0) return Denial{.reason = Reason::kDatabase};
   for (const KeyUse& key : request.keys) {
     if (has_all_keys_ || keys_.Match(request.words[key.word], key.rights)) continue;
     return Denial{.reason = Reason::kKey, .word = key.word};
@@ -215,7 +267,8 @@ std::optional<Denial> Selector::Check(const Request& request) const {
 }
 
 bool Selector::allows_everything() const {
-  return has_all_keys_ && has_all_channels_ && commands_ == catalog_->all();
+  return has_all_keys_ && has_all_channels_ && databases_ == kAllDatabases &&
+         commands_ == catalog_->all();
 }
 
 // As Redis 7.0 does, this derives the rules from the allowed commands: first the categories that
@@ -229,24 +282,42 @@ std::string Selector::DescribeCommands() const {
     text += name;
     described = allows ? described | commands : described & ~commands;
   };
-  CommandSet left = commands_ ^ described;
+  const CommandSet allowed = commands_ & ~withheld_;
+  CommandSet left = allowed ^ described;
   while (const std::optional<size_t> category = BestCategory(*catalog_, left)) {
     const CommandSet& members = catalog_->MembersOf(*category);
     append(adds, fmt::format("@{}", kCategories[*category]), members);
     left &= ~members;
   }
-  if (described == commands_ && first_arguments_.empty()) return text;
+  for (const std::string_view rule : command_rules_) {
+    if (!catalog_->Find(rule.substr(1)) && IsForeignName(rule.substr(1))) AppendWord(rule, text);
+  }
+  if (described == allowed && first_arguments_.empty()) return text;
   for (const size_t place : catalog_->alphabetical_places()) {
     const std::string_view name = catalog_->NameOf(place);
-    const bool allows = commands_[place];
+    const bool allows = allowed[place];
     if (described.test(place) != allows) append(allows, name, catalog_->FamilyOf(place));
-    const auto found = first_arguments_.find(place);
-    if (allows || found == first_arguments_.end()) continue;
-    for (const std::string& argument : found->second) {
-      AppendWord(fmt::format("+{}|{}", name, argument), text);
-    }
+    AppendFirstArguments(place, text);
   }
   return text;
+}
+
+void Selector::AppendFirstArguments(size_t place, std::string& text) const {
+  const auto found = first_arguments_.find(place);
+  if (commands_[place] || found == first_arguments_.end()) return;
+  for (const std::string& argument : found->second) {
+    AppendWord(fmt::format("+{}|{}", catalog_->NameOf(place), argument), text);
+  }
+}
+
+std::string Selector::DescribeDatabases() const {
+  if (databases_ == kAllDatabases) return {};
+  std::string text;
+  for (int number = 0; DatabaseBit(number) != 0; ++number) {
+    if ((databases_ & DatabaseBit(number)) == 0) continue;
+    text += fmt::format("{}{}", text.empty() ? "db=" : ",", number);
+  }
+  return text.empty() ? "resetdbs" : text;
 }
 
 std::string Selector::DescribeKeys() const {
@@ -262,16 +333,17 @@ std::string Selector::DescribeChannels() const {
   return text;
 }
 
-std::string Selector::DescribeWith(std::string keys) const {
+std::string Selector::DescribeWith(std::string keys, std::string_view commands) const {
   std::string text = std::move(keys);
   if (!has_all_channels_) AppendWord("resetchannels", text);
   const std::string channels = DescribeChannels();
   if (!channels.empty()) AppendWord(channels, text);
-  AppendWord(DescribeCommands(), text);
+  if (databases_ != kAllDatabases) AppendWord(DescribeDatabases(), text);
+  AppendWord(commands, text);
   return text;
 }
 
-std::string Selector::Describe() const { return DescribeWith(DescribeKeys()); }
+std::string Selector::Describe() const { return DescribeWith(DescribeKeys(), DescribeCommands()); }
 
 std::string Selector::Encode() const {
   std::string keys = has_all_keys_ ? "~*" : "";
@@ -279,7 +351,13 @@ std::string Selector::Encode() const {
     const std::string rule = RuleOf(pattern);
     AppendWord(rule == "~*" ? "%RW~*" : rule, keys);  // No pattern may follow `~*`.
   }
-  return DescribeWith(std::move(keys));
+  std::string commands = allows_new_commands_ ? "+@all" : "-@all";
+  if (withheld_ != CommandsBeyondOlderOnes()) {
+    commands = allows_new_commands_ ? "allcommands" : "nocommands";
+  }
+  for (const std::string& rule : command_rules_) AppendWord(rule, commands);
+  for (const auto& [place, arguments] : first_arguments_) AppendFirstArguments(place, commands);
+  return DescribeWith(std::move(keys), commands);
 }
 
 }  // namespace nokv::acl

@@ -1,5 +1,5 @@
-// A *selector* allows some commands on some keys and channels. A user has one or more, and may run
-// a command if a single selector allows all of it.
+// A *selector* allows some commands on some keys, channels and databases. A user has one or more,
+// and may run a command if a single selector allows all of it.
 //
 // Thread-safety: a value.
 #pragma once
@@ -23,6 +23,14 @@ inline constexpr Rights kRead = 1;
 inline constexpr Rights kWrite = 2;
 inline constexpr Rights kReadAndWrite = kRead | kWrite;
 
+using Databases = uint32_t;  // A bit for each number.
+inline constexpr Databases kAllDatabases = UINT32_MAX;
+
+// Returns 0 for a number that is far beyond the existing ones.
+constexpr Databases DatabaseBit(int64_t number) {
+  return number >= 0 && number < 31 ? Databases{1} << number : 0;
+}
+
 struct KeyUse {
   size_t word = 0;    // The key's index among the words.
   Rights rights = 0;  // If this is 0, as for EXISTS, either right will do.
@@ -35,10 +43,11 @@ struct Request {
   std::span<const KeyUse> keys = {};
   size_t channels = 0;  // The number of channels. They follow the command's name.
   bool has_channel_patterns = false;
+  Databases databases = 0;
 };
 
 // If several selectors refuse a request, the later reason is reported.
-enum class Reason : uint8_t { kCommand, kKey, kChannel, kPassword };
+enum class Reason : uint8_t { kCommand, kDatabase, kKey, kChannel, kPassword };
 
 struct Denial {
   Reason reason = Reason::kCommand;
@@ -80,14 +89,17 @@ class Selector {
   // The selector allows nothing. `catalog` must outlive it.
   explicit Selector(const Catalog& catalog) : catalog_(&catalog) {}
 
-  // Applies a rule for commands, keys or channels. InvalidArgument has Redis's text, and does not
-  // quote the rule.
+  // Applies a rule for commands, keys, channels or databases. InvalidArgument has Redis's text, and
+  // does not quote the rule.
   absl::Status Apply(std::string_view rule);
 
   // These two accept any bytes, unlike rules.
   void AddKeys(std::string_view glob, Rights rights) { keys_.Add(glob, rights); }
 
   void AddChannels(std::string_view glob);
+
+  // Call this after stored rules that an older program may have derived (rules.h).
+  void WithholdNewerCommands() { withheld_ = CommandsBeyondOlderOnes(); }
 
   // Marks a selector that follows from the prefixes of grants.
   void MarkAsGranted() { is_granted_ = true; }
@@ -108,6 +120,7 @@ class Selector {
   std::string DescribeCommands() const;
   std::string DescribeKeys() const;
   std::string DescribeChannels() const;
+  std::string DescribeDatabases() const;  // Empty if all are allowed.
 
   // Returns the text of ACL LIST.
   std::string Describe() const;
@@ -118,26 +131,35 @@ class Selector {
  private:
   absl::Status ApplyKeys(std::string_view rule);
   absl::Status ApplyChannels(std::string_view glob);
+  absl::Status ApplyDatabases(std::string_view numbers);
   absl::Status ApplyCommands(std::string_view name, bool allows);
   absl::Status AllowFirstArgument(std::string_view name, std::string_view argument);
   void Change(const CommandSet& commands, bool allows);
+  CommandSet CommandsBeyondOlderOnes() const;
+  void AppendFirstArguments(size_t place, std::string& text) const;
   bool AllowsCommand(const Request& request) const;
-  std::string DescribeWith(std::string keys) const;
+  std::string DescribeWith(std::string keys, std::string_view commands) const;
 
   const Catalog* catalog_;
   CommandSet commands_;
+  CommandSet withheld_;  // These are in `commands_`, but not allowed.
+  // The rules for commands since +@all or -@all, in lower case, with each name once.
+  std::vector<std::string> command_rules_;
   bool allows_new_commands_ = false;  // The rules begin with +@all.
   // A command that `commands_` lacks is still allowed with one of these first arguments.
   std::map<size_t, std::vector<std::string>> first_arguments_;
   bool is_granted_ = false;
   bool has_all_keys_ = false;
   bool has_all_channels_ = false;
+  Databases databases_ = kAllDatabases;
   Patterns keys_;
   Patterns channels_;
 };
 
 // The bytes that separate rules. No pattern has them.
 inline constexpr std::string_view kSpaces{" \t\n\v\f\r\0", 7};
+
+std::vector<std::string_view> SplitAtSpaces(std::string_view text);
 
 // Appends a word, with a space before it unless it is the first.
 void AppendWord(std::string_view word, std::string& text);

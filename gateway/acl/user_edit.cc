@@ -13,17 +13,7 @@ namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 constexpr std::string_view kSelectorFlags =
-    "allchannels allcommands allkeys nocommands resetchannels resetkeys";
-
-std::vector<std::string_view> SplitAtSpaces(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t size = std::min(text.find_first_of(kSpaces), text.size());
-    if (size > 0) words.push_back(text.substr(0, size));
-    text.remove_prefix(std::min(size + 1, text.size()));
-  }
-  return words;
-}
+    "allchannels allcommands alldbs allkeys nocommands resetchannels resetdbs resetkeys";
 
 bool StartsWithOneOf(std::string_view word, std::string_view bytes) {
   return !word.empty() && bytes.find(word[0]) != std::string_view::npos;
@@ -35,7 +25,8 @@ bool IsAboutPassword(std::string_view word) { return StartsWithOneOf(word, "><#!
 std::string_view ShownRule(std::string_view rule) {
   for (const std::string_view word : SplitAtSpaces(rule.substr(rule.starts_with('(') ? 1 : 0))) {
     const std::string name = command::Lowered(word.substr(0, word.find_last_not_of(')') + 1));
-    const bool is_rule = StartsWithOneOf(word, "+-~%&") || command::HasWord(kSelectorFlags, name);
+    const bool is_rule = StartsWithOneOf(word, "+-~%&") || name.starts_with("db=") ||
+                         command::HasWord(kSelectorFlags, name);
     if (!is_rule && word != ")") return "(redacted)";
   }
   return rule.substr(0, rule.find('\0'));

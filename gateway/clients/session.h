@@ -51,6 +51,7 @@ struct Block {
   std::deque<QueuedCommand> commands;
   size_t bytes = 0;                                      // The memory for `commands`.
   bool is_refused = false;                               // A command was rejected, so EXEC fails.
+  std::optional<int> database;                           // Chosen by the last SELECT in `commands`.
   WatchedKeys watched;                                   // EXEC moves them here from the session.
   std::vector<SubscriptionChange> subscription_changes;  // Made by the latest run of EXEC.
 };

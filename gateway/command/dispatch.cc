@@ -162,6 +162,10 @@ void Enqueue(Call& call, const Command& command) {
   call.reply.Simple("QUEUED");
   Block& block = *call.session.block;
   if (block.is_refused) return;  // EXEC will fail anyway.
+  if (command.handler == Select) {
+    const int64_t number = resp::ParseInteger(call.arguments[1]).value_or(-1);
+    if (number >= 0 && number < backend::kDatabases) block.database = static_cast<int>(number);
+  }
   QueuedCommand& queued = block.commands.emplace_back();
   queued.named = call.named;
   queued.command = &command;

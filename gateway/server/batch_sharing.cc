@@ -97,7 +97,9 @@ void ClientBatch::TryCommand(const Entry& entry, const command::Command& named,
   // A function can keep data in its variables, so even a dry run must not read the keys of others.
   const acl::Permissions* const permissions =
       (entry.has_run ? entry.permissions : entry.session->permissions).get();
-  if (permissions != nullptr && command::FindDenial(host_, *permissions, named, words)) return;
+  if (permissions != nullptr && command::FindDenial(host_, *permissions, named, words, database)) {
+    return;
+  }
   command::Session session;
   session.id = entry.session->id;
   session.is_authenticated = true;

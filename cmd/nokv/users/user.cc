@@ -402,6 +402,18 @@ void AddUser(CLI::App& app, Action& chosen) {
                "If the user exists, replace its passwords instead of failing. It keeps its "
                "permissions");
   AddNewPasswordFlags(add, *flags);
+  CLI::App& from_file = command(
+      {.name = "import",
+       .description = "Add the users of a Redis or Valkey server, with their passwords and rules",
+       .example = "nokv user import --workdir ./nokv-data users.acl"},
+      RunUserImport);
+  from_file
+      .add_option("file", flags->acl_file, "An ACL file, or the output of `redis-cli ACL LIST`")
+      ->required()
+      ->type_name("");
+  from_file.add_flag(
+      "--update", flags->may_update,
+      "If a user exists, replace it instead of failing. It loses its grants and administration");
   AddHexPrefixFlag(command({.name = "list",
                             .description = "Show the users and their permissions",
                             .example = "nokv user list --config topology.json --user root"},

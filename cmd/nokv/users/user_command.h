@@ -29,6 +29,7 @@ struct UserFlags : CommonFlags {
   std::string permission;
   std::optional<std::string> prefix;
   std::string new_password_file;
+  std::string acl_file;
   bool is_administrator = false;
   bool has_no_password = false;
   bool keeps_old = false;
@@ -37,6 +38,8 @@ struct UserFlags : CommonFlags {
 
 void AddUser(CLI::App& app, Action& chosen);
 void AddAuth(CLI::App& app, Action& chosen);
+
+absl::Status RunUserImport(const UserFlags& flags);
 
 // Adds a subcommand with the flags that name a cluster or a directory, and --json.
 CLI::App& AddUsersCommand(CLI::App& app, Action& chosen, const std::shared_ptr<UserFlags>& flags,

@@ -68,6 +68,10 @@ void AddLines(const std::vector<std::string>& lines, resp::Writer& reply) {
   for (const std::string& line : lines) reply.Bulk(line);
 }
 
+size_t CountSelectorFields(const acl::Selector& selector) {
+  return selector.DescribeDatabases().empty() ? 3 : 4;
+}
+
 void AddSelectorFields(const acl::Selector& selector, resp::Writer& reply) {
   reply.Bulk("commands");
   reply.Bulk(selector.DescribeCommands());
@@ -75,10 +79,14 @@ void AddSelectorFields(const acl::Selector& selector, resp::Writer& reply) {
   reply.Bulk(selector.DescribeKeys());
   reply.Bulk("channels");
   reply.Bulk(selector.DescribeChannels());
+  if (selector.DescribeDatabases().empty()) return;
+  reply.Bulk("databases");
+  reply.Bulk(selector.DescribeDatabases());
 }
 
 void AddLogEntry(const acl::DenialLog::Entry& entry, uint64_t now_ms, resp::Writer& reply) {
-  constexpr std::array<std::string_view, 4> kReasons = {"command", "key", "channel", "auth"};
+  constexpr std::array<std::string_view, 5> kReasons = {"command", "database", "key", "channel",
+                                                        "auth"};
   reply.Map(7);
   reply.Bulk("count");
   reply.Integer(static_cast<int64_t>(entry.count));
@@ -134,11 +142,14 @@ absl::Status AclDryRun(Call& call) {
     call.reply.Error(fmt::format("ERR Command '{}' not found", UpToZero(words[0])));
   } else if (!HasArity(*command, words.size())) {
     call.reply.Error(fmt::format("ERR wrong number of arguments for '{}' command", command->name));
-  } else if (const std::optional<acl::Denial> denial = FindDenial(
-                 call.host, acl::Permissions(CommandCatalog(), account->user), *command, words)) {
+  } else if (const std::optional<acl::Denial> denial =
+                 FindDenial(call.host, acl::Permissions(CommandCatalog(), account->user), *command,
+                            words, call.database)) {
     call.reply.Bulk(
         denial->reason == acl::Reason::kCommand
             ? fmt::format("This user has no permissions to run the '{}' command", command->name)
+        : denial->reason == acl::Reason::kDatabase
+            ? "This user has no permissions to access the database"
             : fmt::format("This user has no permissions to access the '{}' {}", words[denial->word],
                           denial->reason == acl::Reason::kKey ? "key" : "channel"));
   } else {
@@ -184,7 +195,7 @@ absl::Status AclGetUser(Call& call) {
   }
   const users::User& user = account->user;
   const acl::Permissions permissions(CommandCatalog(), user);
-  reply.Map(6);
+  reply.Map(3 + CountSelectorFields(permissions.selectors()[0]));
   reply.Bulk("flags");
   const std::vector<std::string_view> flags =
       FlagsOfUser(user, permissions, HasOwnPassword(call.host));
@@ -197,7 +208,7 @@ absl::Status AclGetUser(Call& call) {
   reply.Bulk("selectors");
   reply.Array(permissions.selectors().size() - 1);
   for (const acl::Selector& selector : permissions.selectors().subspan(1)) {
-    reply.Map(3);
+    reply.Map(CountSelectorFields(selector));
     AddSelectorFields(selector, reply);
   }
   return absl::OkStatus();

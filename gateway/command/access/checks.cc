@@ -24,13 +24,14 @@ constexpr uint64_t kRepeatedActionMs = 60'000;
 constexpr size_t kLoggedActionsMax = 1024;
 
 // The index of these texts is an acl::Reason.
-constexpr std::array<std::string_view, 3> kDeniedObjects = {"command", "key", "channel"};
-constexpr std::array<std::string_view, 3> kDenialsInScripts = {
-    "run this command or subcommand",
+constexpr std::array<std::string_view, 4> kDeniedObjects = {"command", "database", "key",
+                                                            "channel"};
+constexpr std::array<std::string_view, 4> kDenialsInScripts = {
+    "run this command or subcommand", "access the database",
     "access at least one of the keys mentioned in the command arguments",
     "publish to the channel mentioned in the command"};
-constexpr std::array<std::string_view, 3> kDenialsInBlocks = {
-    "execute the command or subcommand", "touch the specified keys",
+constexpr std::array<std::string_view, 4> kDenialsInBlocks = {
+    "execute the command or subcommand", "access the database", "touch the specified keys",
     "access one of the channels used as arguments"};
 
 // A script has a session of its own, with the ID of its client.
@@ -63,7 +64,7 @@ bool MayBeFirstRun(const Call& call) {
 
 void NoteDenial(Call& call, const Command& command, const acl::Denial& denial) {
   if (!call.is_scripted) call.session.last_command = &command;
-  const bool is_command = denial.reason == acl::Reason::kCommand;
+  const bool is_command = denial.word == 0;
   const std::string_view object = is_command ? command.name : call.arguments[denial.word];
   const Session& client = ClientOf(call);
   AddToDenialLog(call, denial.reason, object, client.user);
@@ -101,17 +102,20 @@ std::string ActionOf(const Call& call) {
 
 std::optional<acl::Denial> FindDenial(Host& host, const acl::Permissions& permissions,
                                       const Command& command,
-                                      std::span<const std::string_view> words) {
+                                      std::span<const std::string_view> words, int database) {
   constexpr size_t kKeysKept = 4096;
   std::vector<acl::KeyUse>& keys = host.access.keys;
-  const std::optional<acl::Denial> denial = permissions.Check(RequestOf(command, words, keys));
+  const std::optional<acl::Denial> denial =
+      permissions.Check(RequestOf(command, words, database, keys));
   if (keys.capacity() > kKeysKept) keys = std::vector<acl::KeyUse>();
   return denial;
 }
 
 std::string WhyDenied(Call& call, const Command& command) {
+  const Block* const block = call.is_in_block ? call.session.block.get() : nullptr;
+  const int database = block == nullptr ? call.database : block->database.value_or(call.database);
   const std::optional<acl::Denial> denial =
-      FindDenial(call.host, *call.permissions, command, call.arguments);
+      FindDenial(call.host, *call.permissions, command, call.arguments, database);
   if (!denial) return {};
   if (!call.host.access.knows_users()) {
     FailPipeline(call);
@@ -128,6 +132,7 @@ std::string WhyDenied(Call& call, const Command& command) {
         "call. This command is no longer allowed for the following reason: no permission to {}",
         kDenialsInBlocks[reason]);
   }
+  if (denial->reason == acl::Reason::kDatabase) return "NOPERM No permissions to access database";
   if (denial->reason == acl::Reason::kCommand) {
     return fmt::format("NOPERM this user has no permissions to run the '{}' command", command.name);
   }
@@ -137,8 +142,9 @@ std::string WhyDenied(Call& call, const Command& command) {
 }
 
 bool MayReadAllKeys(Call& call) {
-  return call.permissions == nullptr || call.permissions->MayReadAllKeys(RequestOf(
-                                            *call.command, call.arguments, call.host.access.keys));
+  return call.permissions == nullptr ||
+         call.permissions->MayReadAllKeys(
+             RequestOf(*call.command, call.arguments, call.database, call.host.access.keys));
 }
 
 bool MaySeeOtherUsers(Call& call) {

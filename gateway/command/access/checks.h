@@ -21,7 +21,7 @@ inline constexpr std::string_view kUsersUnknown =
 // Records nothing.
 std::optional<acl::Denial> FindDenial(Host& host, const acl::Permissions& permissions,
                                       const Command& command,
-                                      std::span<const std::string_view> words);
+                                      std::span<const std::string_view> words, int database);
 
 // Returns the error if the call's permissions refuse `command`, and otherwise the empty text. The
 // error depends on whether a client, EXEC or a script makes the call.

@@ -59,6 +59,20 @@ TEST_CASE("--requirepass lets nobody in while PD refuses to tell the users", "[c
   CHECK(client.Run(SplitWords("auth secret")) == "+OK\r\n");
 }
 
+TEST_CASE("a user with some databases reaches no other one", "[command][acl]") {
+  ClientOfUser client({.redis_rules = "~* &* db=1,2 +@all"});
+  for (const char* line : {"get a", "keys *", "eval return 0", "watch a", "move a 1", "select 3"}) {
+    CHECK(client.IsRefused(line));
+  }
+  for (const char* line : {"ping", "multi", "select 1", "set a 1"}) CHECK(!client.IsRefused(line));
+  CHECK(client.Ask("exec") == "*2\r\n+OK\r\n+OK\r\n");
+  for (const char* line : {"move a 0", "copy a b db 2 db 0", "swapdb 1 0", "flushall", "sync"}) {
+    CHECK(client.IsRefused(line));
+  }
+  CHECK_THAT(client.Ask("eval redis.call('select',0) 0"), Catch::Contains("access the database"));
+  CHECK(client.Ask("move a 2") == ":1\r\n");
+}
+
 TEST_CASE("a key can't hide behind a word that looks like a keyword", "[command][acl]") {
   ClientOfUser client({.redis_rules = "~[^x]* +@all"});
   CHECK(client.IsRefused("sort a store by store x"));

@@ -2,6 +2,7 @@
 
 #include "gateway/command/handlers.h"
 #include "gateway/command/key_specs.h"
+#include "gateway/resp/integer.h"
 #include "gateway/text/words.h"
 
 #include <algorithm>
@@ -30,15 +31,27 @@ constexpr std::array kMissingCommands = {
         "admin slow dangerous"},
 };
 
+// See CatalogEntry::equivalents. Add each new command that reads or changes data.
+std::vector<std::string_view> EquivalentsOf(std::string_view name) {
+  if (HasWord("hexpire hexpireat hpexpire hpexpireat", name)) return {"hdel"};
+  if (HasWord("hexpiretime hpexpiretime hpttl httl", name)) return {"hexists"};
+  if (HasWord("hgetdel hgetex", name)) return {"hdel", "hget"};
+  if (name == "hpersist") return {"hset"};
+  if (name == "hsetex") return {"hdel", "hset"};
+  if (name == "msetex") return {"mset", "set"};
+  return {};
+}
+
 std::vector<acl::CatalogEntry> CatalogEntries() {
   std::vector<acl::CatalogEntry> entries;
   for (const Command* const command : AllCommands()) {
     const bool is_own = command->group == Group::kSentinel || command->handler == Follow ||
-                        command->handler == ClientSetInfo;
+                        command->since > "7.0.0";
     entries.push_back({.name = command->name,
                        .categories = CategoriesOf(*command),
                        .is_always_allowed = (command->flags & kNoAuth) != 0,
-                       .is_in_redis = !is_own});
+                       .is_in_redis = !is_own,
+                       .equivalents = EquivalentsOf(command->name)});
     for (std::string_view& category : entries.back().categories) category.remove_prefix(1);
   }
   for (const MissingCommands& missing : kMissingCommands) {
@@ -136,6 +149,25 @@ void AddUsedKeys(const Command& command, size_t place, CallWords words,
   }
 }
 
+// The handlers refuse the numbers for which this finds no database.
+acl::Databases DatabasesOf(const Command& command, CallWords words, int selected) {
+  const auto named = [&](size_t i) {
+    return acl::DatabaseBit(i < words.size() ? resp::ParseInteger(words[i]).value_or(-1) : -1);
+  };
+  const Handler handler = command.handler;
+  if (handler == Select) return named(1);
+  if (handler == SwapDb) return named(1) | named(2);
+  if (handler == FlushAll || command.name == "sync") return acl::kAllDatabases;
+  if ((command.flags & (kWrite | kReadOnly | kCountsKeys)) == 0 && command.first_key == 0 &&
+      command.group != Group::kGeneric) {
+    return 0;
+  }
+  acl::Databases databases = acl::DatabaseBit(selected);
+  if (handler == Move) databases |= named(2);
+  for (size_t i = 4; handler == Copy && i < words.size(); ++i) databases |= named(i);
+  return databases;
+}
+
 }  // namespace
 
 const acl::Catalog& CommandCatalog() {
@@ -186,8 +218,10 @@ std::vector<std::string_view> CategoriesOf(const Command& command) {
 }
 
 acl::Request RequestOf(const Command& command, std::span<const std::string_view> words,
-                       std::vector<acl::KeyUse>& keys) {
-  acl::Request request{.command = PlaceOf(command), .words = words};
+                       int database, std::vector<acl::KeyUse>& keys) {
+  acl::Request request{.command = PlaceOf(command),
+                       .words = words,
+                       .databases = DatabasesOf(command, words, database)};
   keys.clear();
   AddUsedKeys(command, request.command, words, keys);
   request.keys = keys;

@@ -23,6 +23,6 @@ std::vector<std::string_view> CategoriesOf(const Command& command);
 
 // Finds every key that the handler may use. The result refers to `words` and to `keys`.
 acl::Request RequestOf(const Command& command, std::span<const std::string_view> words,
-                       std::vector<acl::KeyUse>& keys);
+                       int database, std::vector<acl::KeyUse>& keys);
 
 }  // namespace nokv::command

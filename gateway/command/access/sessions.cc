@@ -255,7 +255,8 @@ void HoldForUsers(Host& host, Session& session, const Command* named,
   if (command == nullptr) return;
   // The users may show that a client with a certificate needs no password.
   const bool may_authenticate = CredentialsIn(*command, words) || !session.certificate_name.empty();
-  if (!may_authenticate && !FindDenial(host, *PermissionsWithoutUsers(), *command, words)) return;
+  if (!may_authenticate && !FindDenial(host, *PermissionsWithoutUsers(), *command, words, 0))
+    return;
   if (command->handler == Follow) return;
   session.is_asleep = session.is_held_for_users = session.has_waited_for_users = true;
   host.access.held.push_back({.id = session.id, .end_ms = host.now_ms() + kUsersWaitMs});
@@ -291,8 +292,9 @@ std::unique_ptr<Session> CopyAuth(const Session& session) {
 
 bool MayContinueSync(Host& host, Session& verifier, const users::UserSet* before) {
   if (before != host.access.user_set.get() && !RenewAuth(host, verifier, before)) return false;
-  return verifier.permissions == nullptr ||
-         verifier.permissions->MayReadAllKeys(RequestWithoutArguments("sync"));
+  acl::Request request = RequestWithoutArguments("sync");
+  request.databases = acl::kAllDatabases;
+  return verifier.permissions == nullptr || verifier.permissions->MayReadAllKeys(request);
 }
 
 }  // namespace nokv::command

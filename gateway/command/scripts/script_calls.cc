@@ -150,7 +150,7 @@ bool ScriptCalls::HasCommand(std::span<const std::string_view> words) const {
 bool ScriptCalls::MayRun(std::span<const std::string_view> words) const {
   if (call_.permissions == nullptr) return true;
   const Command* const command = FindCalled(FindCommand(words[0]), words);
-  return !FindDenial(call_.host, *call_.permissions, *command, words);
+  return !FindDenial(call_.host, *call_.permissions, *command, words, database_);
 }
 
 // As in Redis with its default settings, only notices and warnings are logged.
