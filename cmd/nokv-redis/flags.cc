@@ -34,6 +34,12 @@ struct Words {
   std::string address = "127.0.0.1:6380";
   std::string advertised_address;
   std::string sentinel_name = "nokv";
+  std::string sentinel_address;
+  std::string advertised_sentinel_address;
+  std::string sentinel_password;
+  std::string sentinel_password_file;
+  std::optional<uint16_t> replica_port;
+  std::optional<uint16_t> advertised_replica_port;
   std::string metrics_address;
   std::string durability = "L1";
   std::string memory;
@@ -60,7 +66,8 @@ struct Words {
 
 constexpr std::array kEmbeddedFlags = {"--workdir", "--durability", "--key-writes-max",
                                        "--scrub-interval"};
-constexpr std::array kClusterFlags = {"--scope", "--timeout", daemon::kExpectClusterFlag};
+constexpr std::array kClusterFlags = {"--scope", "--timeout", "--replica-port",
+                                      daemon::kExpectClusterFlag};
 
 // Adds the flags for a cluster. The second name of a flag is the one that it had in an earlier
 // program, written in Go.
@@ -92,6 +99,40 @@ void DescribeDiscovery(CLI::App& app, Words& words) {
   app.add_option("--sentinel-name", words.sentinel_name,
                  "Name of the master that clients of Redis Sentinel ask for")
       ->type_name("NAME");
+  CLI::Option* const sentinel =
+      app.add_option("--sentinel-addr", words.sentinel_address,
+                     "Address of a port that behaves as Redis Sentinel, and has no access to data")
+          ->type_name("HOST:PORT");
+  app.add_option("--advertise-sentinel-addr", words.advertised_sentinel_address,
+                 "Address at which clients reach that port. Default: --sentinel-addr, with the "
+                 "host of --advertise-addr")
+      ->type_name("HOST:PORT")
+      ->needs(sentinel);
+  CLI::Option* const file =
+      app.add_option("--sentinel-pass-file", words.sentinel_password_file,
+                     "File with the password of that port. Users of the database can authenticate "
+                     "too. Default: the port is open to all")
+          ->type_name("FILE")
+          ->envname("NOKV_SENTINEL_PASS_FILE")
+          ->needs(sentinel);
+  app.add_option("--sentinel-pass", words.sentinel_password,
+                 "That password itself. Other users of the machine can see a command line")
+      ->type_name("TEXT")
+      ->envname("NOKV_SENTINEL_PASS")
+      ->needs(sentinel)
+      ->excludes(file);
+  CLI::Option* const replica =
+      app.add_option(
+             "--replica-port", words.replica_port,
+             "With a cluster: a second port for data on the host of --addr, which sentinels name "
+             "as a replica. Default: a free port, or none with --advertise-addr")
+          ->type_name("PORT")
+          ->needs(sentinel);
+  app.add_option("--advertise-replica-port", words.advertised_replica_port,
+                 "Port at which clients reach --replica-port")
+      ->type_name("PORT")
+      ->check(CLI::Range(1, UINT16_MAX))
+      ->needs(replica);
   app.add_flag("--cluster-mode", words.is_in_cluster_mode,
                "Appear as a node of Redis Cluster. SCAN, KEYS and DBSIZE then see only the slots "
                "of this gateway");
@@ -233,6 +274,38 @@ absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, co
   return cluster;
 }
 
+absl::StatusOr<std::optional<net::Address>> AdvertisedAddressOf(std::string_view flag,
+                                                                const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  const absl::StatusOr<net::Address> address = net::ParseAddress(text);
+  if (address.ok() && !net::IsWildcard(*address)) return *address;
+  return InvalidArgumentError(
+      "{} {}: {}", flag, text,
+      address.ok() ? "no client can connect to this address" : StdView(address.status().message()));
+}
+
+absl::Status ReadSentinel(const Words& words, Settings& settings) {
+  SentinelSettings sentinel{.password = words.sentinel_password,
+                            .replica_port = words.replica_port,
+                            .advertised_replica_port = words.advertised_replica_port};
+  ASSIGN_OR_RETURN(sentinel.address, AddressOf("--sentinel-addr", words.sentinel_address));
+  ASSIGN_OR_RETURN(
+      sentinel.advertised_address,
+      AdvertisedAddressOf("--advertise-sentinel-addr", words.advertised_sentinel_address));
+  // Behind an advertised address, clients probably can't reach a port that nobody has published.
+  if (settings.cluster && !settings.advertised_address) {
+    sentinel.replica_port = words.replica_port.value_or(0);
+  }
+  if (!words.sentinel_password_file.empty()) {
+    ASSIGN_OR_RETURN(const auto read,
+                     daemon::ReadPasswordToSet({.file = words.sentinel_password_file}));
+    RETURN_IF_ERROR(read.value().flaw);
+    sentinel.password = read.value().text;
+  }
+  settings.sentinel = std::move(sentinel);
+  return absl::OkStatus();
+}
+
 absl::Status ReadDiscovery(const Words& words, Settings& settings) {
   // Spaces separate the parts of `+switch-master`.
   const std::string& name = words.sentinel_name;
@@ -243,15 +316,9 @@ absl::Status ReadDiscovery(const Words& words, Settings& settings) {
   }
   settings.sentinel_name = name;
   settings.is_in_cluster_mode = words.is_in_cluster_mode;
-  if (words.advertised_address.empty()) return absl::OkStatus();
-  const absl::StatusOr<net::Address> address = net::ParseAddress(words.advertised_address);
-  if (!address.ok() || net::IsWildcard(*address)) {
-    return InvalidArgumentError("--advertise-addr {}: {}", words.advertised_address,
-                                address.ok() ? "no client can connect to this address"
-                                             : StdView(address.status().message()));
-  }
-  settings.advertised_address = *address;
-  return absl::OkStatus();
+  ASSIGN_OR_RETURN(settings.advertised_address,
+                   AdvertisedAddressOf("--advertise-addr", words.advertised_address));
+  return words.sentinel_address.empty() ? absl::OkStatus() : ReadSentinel(words, settings);
 }
 
 absl::StatusOr<std::string> RdbFileOf(const CLI::App& app, const Words& words, bool is_cluster) {

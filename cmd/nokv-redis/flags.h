@@ -25,6 +25,15 @@ struct ClusterSettings {
   uint64_t expected_cluster_id = 0;
 };
 
+// The ports for clients of Redis Sentinel (gateway/command/endpoints.h).
+struct SentinelSettings {
+  net::Address address = {};
+  std::optional<net::Address> advertised_address = {};
+  std::string password = {};
+  std::optional<uint16_t> replica_port = {};  // 0 selects a free port.
+  std::optional<uint16_t> advertised_replica_port = {};
+};
+
 struct Settings {
   std::optional<ClusterSettings> cluster;
   std::string workdir = "./nokv-data";
@@ -32,6 +41,7 @@ struct Settings {
   net::Address address;
   std::optional<net::Address> advertised_address = {};  // Where clients reach `address`.
   std::string sentinel_name = "nokv";
+  std::optional<SentinelSettings> sentinel = {};
   bool is_in_cluster_mode = false;  // Appears as Redis Cluster, with or without `cluster`.
   std::optional<net::Address> metrics_address;
   Durability durability = Durability::kProcess;

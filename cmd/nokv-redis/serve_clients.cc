@@ -26,6 +26,7 @@ void DescribeTo(command::Host& host, const Settings& settings, const Service& se
   host.process.version = NOKV_VERSION;
   host.process.id = getpid();
   host.config.password = settings.password;
+  if (settings.sentinel) host.config.sentinel_password = settings.sentinel->password;
   host.scripting.bytes_max = settings.script_bytes_max;
   host.limits = settings.command_limits;
   host.config.durability = service.durability;
@@ -64,6 +65,29 @@ command::GatewayCard OwnCard(const Settings& settings, const command::Host& host
           .port = address.port,
           .started_ms = host.clock.WallMillis(),
           .is_in_cluster_mode = settings.is_in_cluster_mode};
+}
+
+// Opens the ports for clients of Redis Sentinel, and adds them to the card.
+absl::Status OpenSentinelPorts(const Settings& settings, server::Ports& ports,
+                               command::GatewayCard& card) {
+  if (!settings.sentinel) return absl::OkStatus();
+  const SentinelSettings& sentinel = *settings.sentinel;
+  net::Address address = sentinel.address;
+  ASSIGN_OR_RETURN(address.port,
+                   ports.Listen(command::Endpoint::kSentinel, address, "--sentinel-addr"));
+  spdlog::info("sentinel on {}, {} a password", net::ToText(address),
+               sentinel.password.empty() ? "without" : "with");
+  if (net::IsWildcard(address) || settings.advertised_address) address.host.clear();
+  address = sentinel.advertised_address.value_or(address);
+  card.sentinel_host = address.host;
+  card.sentinel_port = address.port;
+  if (!sentinel.replica_port) return absl::OkStatus();
+  address = {.host = settings.address.host, .port = *sentinel.replica_port};
+  ASSIGN_OR_RETURN(address.port,
+                   ports.Listen(command::Endpoint::kReplica, address, "--replica-port"));
+  spdlog::info("clients that read from replicas get data on {}", net::ToText(address));
+  card.replica_port = sentinel.advertised_replica_port.value_or(address.port);
+  return absl::OkStatus();
 }
 
 // Load balancers must stop sending new clients to a gateway that stops.
@@ -119,7 +143,9 @@ absl::Status ServeClients(const Settings& settings, const Service& service) {
     host.config.settings["tls-auth-clients"] = "optional";
   }
   service.security.NoteListening(net::ToText({settings.address.host, server->port()}));
-  host.membership.SetOwn(OwnCard(settings, host));
+  command::GatewayCard card = OwnCard(settings, host);
+  RETURN_IF_ERROR(OpenSentinelPorts(settings, server->ports(), card));
+  host.membership.SetOwn(card);
 
   const Metrics metrics({.statistics = host.statistics,
                          .backend = service.backend,

@@ -63,15 +63,22 @@ struct Referral {
   uint64_t moved_ms = 0;
 };
 
-// How a client has shown that it is its user.
-enum class Proof : uint8_t { kNone, kPassword, kGatewayPassword, kCertificate };
+// How a client has shown that it is its user. With kSentinelAccess it is none of the database: it
+// has given the password of the sentinel port, or that port has none.
+enum class Proof : uint8_t { kNone, kPassword, kGatewayPassword, kCertificate, kSentinelAccess };
+
+// The port to which a client has connected (command/endpoints.h).
+enum class Endpoint : uint8_t { kData, kSentinel, kReplica };
 
 struct Session {
   // True if the client sleeps for as long as others decide. It is dropped if it stops sending.
   bool is_blocked() const { return is_asleep && user_job == nullptr && !is_held_for_users; }
 
+  bool is_at_sentinel() const { return endpoint == Endpoint::kSentinel; }
+
   uint64_t id = 0;
   int file_descriptor = -1;
+  Endpoint endpoint = Endpoint::kData;
   std::string peer_address;
   std::string local_address;
   uint64_t connected_ms = 0;  // From Host::now_ms().

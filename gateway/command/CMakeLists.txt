@@ -4,6 +4,7 @@ nokv_library(gateway_command
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
     key_specs.cc key_traffic.cc memory_budget.cc objects.cc pop_request.cc referrals.cc
     scan_options.cc shown_words.cc strings.cc table.cc trace.cc write_check.cc key_usage.cc
+    endpoints.cc
     access/acl_commands.cc access/acl_family.cc access/checks.cc access/command_catalog.cc
     access/sessions.cc access/user_commands.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc
@@ -17,6 +18,7 @@ nokv_library(gateway_command
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
     host/configuration.cc host/gateway_membership.cc host/limit_settings.cc host/saves.cc
+    host/sentinel_view.cc
     keys/dump_commands.cc keys/expiry_commands.cc keys/key_commands.cc keys/migrate_command.cc
     keys/object_commands.cc keys/scan_commands.cc keys/sort_command.cc keys/swapdb_command.cc
     lists/list_blocking_commands.cc lists/list_commands.cc lists/list_end_commands.cc

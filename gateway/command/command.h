@@ -104,6 +104,7 @@ enum Flags : uint32_t {
   kAsking = 1u << 18,  // Is never redirected.
 
   // NoKV's own flags; COMMAND INFO doesn't show them.
+  kOnlySentinel = 1u << 23,  // A subcommand that only the sentinel port has.
   kNamesStreams = 1u << 24,  // The first half of the words after STREAMS are keys.
   kPushes = 1u << 25,        // Replies with push messages, which CLIENT REPLY doesn't turn off.
   kCountsKeys = 1u << 26,    // Argument 2 is the number of the keys that follow it.

@@ -6,6 +6,7 @@
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/access/user_job.h"
 #include "gateway/command/arguments.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/key_events.h"
@@ -91,14 +92,14 @@ bool CheckPermissions(Call& call, const Command& command) {
 // Finds and checks the command. Returns null if it has replied with an error.
 const Command* Resolve(Call& call) {
   const Command* command = call.named;
-  if (command == nullptr) {
+  if (command == nullptr || !IsOffered(call.session, *command)) {
     call.host.statistics.unknown_commands.Add();
     AnswerUnknownCommand(call);
     return nullptr;
   }
   if (!command->subcommands.empty() && call.arguments.size() > 1) {
     const Command* subcommand = FindSubcommand(*command, call.arguments[1]);
-    if (subcommand == nullptr) {
+    if (subcommand == nullptr || !IsOffered(call.session, *subcommand)) {
       AnswerUnknownSubcommand(call, *command);
       return nullptr;
     }

@@ -7,17 +7,19 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <utility>
 
 namespace nokv::server {
 namespace {
 
 constexpr size_t kCardTexts = 4;
-constexpr size_t kCardNumbers = 7;  // A gateway with faults adds its impairment.
+constexpr size_t kCardNumbers = 7;  // Optional words follow them.
 
-command::Impairment DecodeImpairment(std::span<const std::string_view> words) {
-  const int64_t number = words.empty() ? 0 : resp::ParseInteger(words[0]).value_or(0);
-  return static_cast<command::Impairment>(std::clamp<int64_t>(number, 0, UINT8_MAX));
+template <typename Number>
+Number OptionalNumber(std::span<const std::string_view> words, size_t index) {
+  const int64_t number = index < words.size() ? resp::ParseInteger(words[index]).value_or(0) : 0;
+  return static_cast<Number>(std::clamp<int64_t>(number, 0, std::numeric_limits<Number>::max()));
 }
 
 }  // namespace
@@ -27,7 +29,8 @@ std::string EncodeCard(const command::GatewayCard& card) {
   if (card.host.empty()) return bytes;
   resp::Writer writer(&bytes, resp::Protocol::kResp2);
   const bool is_impaired = card.by_faults != command::Impairment::kNone;
-  writer.Array(kCardTexts + kCardNumbers + (is_impaired ? 1 : 0));
+  const bool has_ports = card.sentinel_port != 0;
+  writer.Array(kCardTexts + kCardNumbers + (has_ports ? 4 : is_impaired ? 1 : 0));
   writer.Bulk("gateway");
   writer.Bulk(card.id);
   writer.Bulk(card.service);
@@ -39,7 +42,11 @@ std::string EncodeCard(const command::GatewayCard& card) {
   writer.BulkInteger(card.is_leaving ? 1 : 0);
   writer.BulkInteger(card.has_cluster ? 1 : 0);
   writer.BulkInteger(card.has_any_host ? 1 : 0);
-  if (is_impaired) writer.BulkInteger(static_cast<int64_t>(card.by_faults));
+  if (is_impaired || has_ports) writer.BulkInteger(static_cast<int64_t>(card.by_faults));
+  if (!has_ports) return bytes;
+  writer.Bulk(card.sentinel_host);
+  writer.BulkInteger(card.sentinel_port);
+  writer.BulkInteger(card.replica_port);
   return bytes;
 }
 
@@ -52,6 +59,7 @@ std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view>
     numbers[i] = static_cast<uint64_t>(*number);
   }
   if (words[3].empty() || numbers[0] > UINT16_MAX) return std::nullopt;
+  const std::span<const std::string_view> more = words.subspan(kCardTexts + kCardNumbers);
   return command::GatewayCard{
       .id = std::string(words[1]),
       .service = std::string(words[2]),
@@ -63,20 +71,22 @@ std::optional<command::GatewayCard> DecodeCard(std::span<const std::string_view>
       .is_leaving = numbers[4] != 0,
       .has_cluster = numbers[5] != 0,
       .has_any_host = numbers[6] != 0,
-      .by_faults = DecodeImpairment(words.subspan(kCardTexts + kCardNumbers))};
+      .by_faults = static_cast<command::Impairment>(OptionalNumber<uint8_t>(more, 0)),
+      .sentinel_host = std::string(more.size() > 1 ? more[1] : ""),
+      .sentinel_port = OptionalNumber<uint16_t>(more, 2),
+      .replica_port = OptionalNumber<uint16_t>(more, 3)};
 }
 
 std::string Announcer::Announce(uint64_t now_ms) {
   membership_.Advance(now_ms - std::exchange(advanced_ms_, now_ms));
   version_ = membership_.version();
 
-  const command::GatewayCard old = std::exchange(master_, membership_.master());
-  if (!old.host.empty() && !master_.host.empty() && !old.HasAddressOf(master_)) {
+  const command::SentinelView old = std::exchange(view_, command::ViewOfSentinel(membership_));
+  events_ = command::EventsBetween(old, view_);
+  for (const command::Message& event : events_) {
+    if (event.channel != "+switch-master") continue;
     // Each gateway tells its own subscribers, so the message must not go to the others.
-    outbox_.AddFirst({.channel = "+switch-master",
-                      .payload = fmt::format("{} {} {} {} {}", master_.service, old.host, old.port,
-                                             master_.host, master_.port),
-                      .is_from_peer = true});
+    outbox_.AddFirst({.channel = event.channel, .payload = event.payload, .is_from_peer = true});
   }
 
   if (membership_.own() == sent_ && now_ms < sent_ms_ + kCardPeriodMs) return {};

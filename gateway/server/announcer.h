@@ -2,6 +2,7 @@
 // Other gateways get this gateway's card, and subscribers of `+switch-master` get each new master.
 //
 //   card = gateway ID SERVICE HOST PORT STARTED TERM CLUSTER-MODE LEAVING HAS-CLUSTER ANY-HOST
+//          [IMPAIRMENT [SENTINEL-HOST SENTINEL-PORT REPLICA-PORT]]
 //
 // It is a RESP array. Further words are ignored, so that newer gateways can send more.
 //
@@ -10,12 +11,14 @@
 
 #include "gateway/clients/outbox.h"
 #include "gateway/command/host/gateway_membership.h"
+#include "gateway/command/host/sentinel_view.h"
 
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::server {
 
@@ -41,6 +44,9 @@ class Announcer {
   // gateways must get now, if any.
   std::string Announce(uint64_t now_ms);
 
+  // The messages of the last Announce() for the subscribers of the sentinel port.
+  const std::vector<command::Message>& events() const { return events_; }
+
  private:
   static constexpr uint64_t kAdvancePeriodMs = 100;
 
@@ -48,7 +54,8 @@ class Announcer {
   command::Outbox& outbox_;
   uint64_t version_ = 0;
   uint64_t advanced_ms_ = 0;
-  command::GatewayCard master_;  // At the last call.
+  command::SentinelView view_;  // At the last call.
+  std::vector<command::Message> events_;
   command::GatewayCard sent_;
   uint64_t sent_ms_ = 0;
 };

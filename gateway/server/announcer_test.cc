@@ -26,6 +26,9 @@ TEST_CASE("the format of a gateway's card stays as it is", "[server]") {
   words.back() = "2";
   CHECK(DecodeCard(words)->by_faults == command::Impairment::kBadService);
   CHECK(EncodeCard(*DecodeCard(words)) == "*12" + EncodeCard(card).substr(3) + "$1\r\n2\r\n");
+  for (const char* word : {"s", "4", "5"}) words.emplace_back(word);
+  CHECK(EncodeCard(*DecodeCard(words)) ==
+        "*15" + EncodeCard(card).substr(3) + "$1\r\n2\r\n$1\r\ns\r\n$1\r\n4\r\n$1\r\n5\r\n");
   CHECK_FALSE(DecodeCard(std::span(words).first(10)));
   words[4] = GENERATE("65536", "-1", "x");
   CHECK_FALSE(DecodeCard(words));
@@ -53,6 +56,20 @@ TEST_CASE("a card is sent when it changes and regularly, and a new master once",
   REQUIRE(messages.size() == 1);
   CHECK(messages[0].channel == "+switch-master");
   CHECK(messages[0].payload == "nokv a 1 b 2");
+
+  membership.NoteList({2, 3});
+  membership.NoteCard(3,
+                      {.id = "C", .host = "c", .port = 3, .sentinel_port = 4, .replica_port = 5});
+  const auto events = [&] {
+    announcer.Announce(1403);
+    std::string text;
+    for (const auto& event : announcer.events()) text += event.channel + " " + event.payload + ";";
+    return text;
+  };
+  CHECK(events() == "+slave slave c:5 c 5 @ nokv b 2;+sentinel sentinel C c 4 @ nokv b 2;");
+  membership.NoteClosed(3);
+  CHECK(events() == "+sdown slave c:5 c 5 @ nokv b 2;+sdown sentinel C c 4 @ nokv b 2;");
+  CHECK(outbox.empty());
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ void ClientBatch::StartTrace(Entry& entry) {
     slow_commands_ -= entry.trace->slow.size();
   }
   entry.trace.reset();
-  const bool is_monitored = !host_.clients.monitors.empty();
+  const bool is_monitored = !host_.clients.monitors.empty() && !entry.session->is_at_sentinel();
   const bool is_timed =
       host_.times.slow_log.is_on() && entry.named != nullptr && RunsOthers(*entry.named);
   if (!is_monitored && !is_timed) return;
@@ -102,6 +102,7 @@ std::string ClientBatch::MonitorLines() const {
 // Returns true if CLIENT PAUSE delays the command. Invalid commands are not delayed: they get their
 // error replies at once.
 bool ClientBatch::IsHeld(const Entry& entry) const {
+  if (entry.session->is_at_sentinel()) return false;
   const command::Command* command = entry.named;
   if (command == nullptr || !entry.session->is_authenticated) return false;
   if (!command->subcommands.empty() && entry.words > 1) {

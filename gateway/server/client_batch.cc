@@ -7,6 +7,7 @@
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
 #include "gateway/command/effects/member_words.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/scripts/function_store.h"
 #include "gateway/resp/integer.h"
@@ -88,10 +89,12 @@ int ClientBatch::DatabaseAfter(const command::QueuedCommand& queued, int databas
 
 void ClientBatch::Add(command::Session& session, size_t first, size_t count) {
   // A pipeline often repeats one command.
-  const bool is_same = !entries_.empty() && entries_.back().words > 0 &&
+  const bool is_same = !entries_.empty() && entries_.back().named != nullptr &&
                        words_[entries_.back().first_word] == words_[first];
-  const command::Command* const named =
+  const command::Command* named =
       is_same ? entries_.back().named : command::FindCommand(words_[first]);
+  // The backend would read the command's keys before Dispatch() refuses it.
+  if (named != nullptr && !command::IsOffered(session, *named)) named = nullptr;
   entries_.emplace_back(session, first, count, named);
 }
 

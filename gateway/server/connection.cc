@@ -59,11 +59,14 @@ void Connection::EndOutput() {
 }
 
 resp::Limits Connection::limits() const {
+  // The sentinel port may be open to anybody, so its clients get no large buffers.
+  if (session_.is_at_sentinel()) return {.arguments_max = 64, .argument_bytes_max = 4096};
   return {.argument_bytes_max = options_.argument_bytes_max,
           .is_authenticated = session_.is_authenticated};
 }
 
 BufferTurns::Need Connection::InputNeed() const {
+  if (session_.is_at_sentinel()) return {};
   const size_t queued = session_.block == nullptr ? 0 : session_.block->bytes;
   const size_t input = end_ - begin_;
   if (queued + input < kLargeInputBytes || !session_.is_authenticated) return {};

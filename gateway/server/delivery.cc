@@ -51,11 +51,7 @@ void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
       const std::vector<uint64_t> followers = followers_;  // Deliver() may change the original.
       for (const uint64_t client : followers) Deliver(client, bytes);
     }
-    for (const command::Receivers& receivers :
-         host_.messages.subscriptions.ReceiversOf(message.kind, message.channel)) {
-      const std::string bytes = Encode(message, receivers);
-      for (const uint64_t client : receivers.clients) Deliver(client, bytes);
-    }
+    DeliverTo(host_.messages.subscriptions, message);
   }
   if (backend_.may_overlap() && host_.notes_changes()) {
     for (const command::Message& message : messages) {
@@ -68,6 +64,15 @@ void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
     if (found == connections_.end()) continue;
     found->second->is_reached = false;
     SendMessages(client, *found->second);
+  }
+}
+
+void Server::DeliverTo(const command::Subscriptions& subscriptions,
+                       const command::Message& message) {
+  for (const command::Receivers& receivers :
+       subscriptions.ReceiversOf(message.kind, message.channel)) {
+    const std::string bytes = Encode(message, receivers);
+    for (const uint64_t client : receivers.clients) Deliver(client, bytes);
   }
 }
 

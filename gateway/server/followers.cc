@@ -111,6 +111,9 @@ void Server::Announce() {
   host_.membership.NoteFaults(host_.impairment);
   SendToFollowers(announcer_.Announce(now_ms));
   host_.may_be_worse_off = host_.membership.MayBeWorseOff();
+  for (const command::Message& event : announcer_.events()) {
+    DeliverTo(host_.messages.sentinel_subscriptions, event);
+  }
   DeliverMessages();
   if (was_cut_off || !host_.membership.is_cut_off()) return;
   // Most clients ask for the master again only when their connection ends.
@@ -119,7 +122,8 @@ void Server::Announce() {
           ? "this gateway serves worse than another one; disconnecting the clients"
           : "this gateway can't reach the cluster, but another one can; disconnecting the clients");
   for (const auto& [id, connection] : connections_) {
-    if (!connection->is_follower) host_.clients.killed.push_back(id);
+    if (connection->is_follower || connection->session().is_at_sentinel()) continue;
+    host_.clients.killed.push_back(id);
   }
   DropKilledClients();
 }

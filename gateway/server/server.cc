@@ -4,7 +4,6 @@
 #include "gateway/command/arguments.h"
 #include "gateway/server/tls/admission.h"
 #include "lib/auth/authn/guard.h"
-#include "lib/net/socket/listener.h"
 
 #include <algorithm>
 #include <array>
@@ -75,17 +74,17 @@ Server::~Server() {
   host_.clients.sessions.clear();
   host_.clients.waiters = {};
   host_.messages.subscriptions.Clear();
+  host_.messages.sentinel_subscriptions.Clear();
   host_.messages.tracking = {};
   host_.clients.pause = {};
   host_.clients.monitors.clear();
-  for (const int descriptor : {listener_, poller_, waker_, spare_descriptor_}) {
+  for (const int descriptor : {poller_, waker_, spare_descriptor_}) {
     if (descriptor >= 0) close(descriptor);
   }
 }
 
 absl::Status Server::Open(const net::Address& address) {
-  ASSIGN_OR_RETURN(net::Descriptor listener, net::ListenOnFirst(address, "--addr"));
-  listener_ = listener.Release();
+  ASSIGN_OR_RETURN(port_, ports_.Listen(command::Endpoint::kData, address, "--addr"));
   host_.process.port = port();
   if (processors_ > 1) sender_ = std::make_unique<ReplySender>();
   spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -97,7 +96,7 @@ absl::Status Server::Open(const net::Address& address) {
   if (options_.guard != nullptr && options_.guard->certificates != nullptr) {
     ASSIGN_OR_RETURN(handshakes_, Handshakes::Start(options_, host_.clock, [this] { Wake(); }));
   }
-  RETURN_IF_ERROR(Register(listener_, kListenerId, EPOLLIN));
+  RETURN_IF_ERROR(Register(ports_.poller(), kListenerId, EPOLLIN));
   RETURN_IF_ERROR(peers_.Open());
   RETURN_IF_ERROR(Register(peers_.poller(), kPeersId, EPOLLIN));
   return Register(waker_, kWakerId, EPOLLIN);
@@ -110,8 +109,6 @@ absl::Status Server::Register(int descriptor, uint64_t id, uint32_t events) {
   if (epoll_ctl(poller_, EPOLL_CTL_ADD, descriptor, &event) == 0) return absl::OkStatus();
   return ErrnoStatus(errno, "cannot poll", ToText(net::PeerAddressOf(descriptor)));
 }
-
-uint16_t Server::port() const { return net::LocalAddressOf(listener_).port; }
 
 void Server::Stop() {
   is_stopping_.store(true);
@@ -130,7 +127,7 @@ absl::Status Server::Run() {
   peers_.Maintain();  // The first clients should already be told about the other gateways.
   while (!is_stopping_.load()) RETURN_IF_ERROR(ServeOnce());
   RETURN_IF_ERROR(SendClientsAway());
-  close(std::exchange(listener_, -1));
+  ports_.Close();
   handshakes_.reset();
   exports_.Stop();
   // Nothing reads the links from now on, so they would end each poll at once.
@@ -284,11 +281,11 @@ void Server::QueueIfConnected(uint64_t id) {
 void Server::Accept() {
   for (int i = 0; i < kAcceptsPerPoll; ++i) {
     if (handshakes_ != nullptr && handshakes_->is_full()) {
-      epoll_ctl(poller_, EPOLL_CTL_DEL, listener_, nullptr);
+      epoll_ctl(poller_, EPOLL_CTL_DEL, ports_.poller(), nullptr);
       is_listener_polled_ = false;
       return;
     }
-    const int descriptor = accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    const int descriptor = ports_.Accept();
     if (descriptor >= 0 && handshakes_ != nullptr) {
       handshakes_->Add(descriptor);
       continue;
@@ -309,20 +306,20 @@ void Server::Accept() {
 // the listener is not polled until the next batch.
 void Server::RefuseWithSpareDescriptor() {
   if (spare_descriptor_ >= 0) close(spare_descriptor_);
-  const int refused = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
+  const int refused = ports_.Accept();
   if (refused >= 0) {
     close(refused);
     NoteRefusal("no file descriptors are free (ulimit -n)");
   }
   spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
   if (spare_descriptor_ >= 0) return;
-  epoll_ctl(poller_, EPOLL_CTL_DEL, listener_, nullptr);
+  epoll_ctl(poller_, EPOLL_CTL_DEL, ports_.poller(), nullptr);
   is_listener_polled_ = false;
 }
 
 void Server::PollListenerAgain() {
   if (spare_descriptor_ < 0) spare_descriptor_ = open("/dev/null", O_RDONLY | O_CLOEXEC);
-  is_listener_polled_ = Register(listener_, kListenerId, EPOLLIN).ok();
+  is_listener_polled_ = Register(ports_.poller(), kListenerId, EPOLLIN).ok();
 }
 
 // Refused clients reconnect many times a second, so this logs at most one line a minute.
@@ -350,7 +347,10 @@ bool Server::Admit(Arrival& arrival) {
     return false;
   }
   std::string peer_address = ToText(net::PeerAddressOf(descriptor));
-  const bool is_outsider = IsOutsider(options_, peer_address, arrival);
+  const net::Address local_address = net::LocalAddressOf(descriptor);
+  const command::Endpoint endpoint = ports_.EndpointOf(local_address.port);
+  const bool is_outsider =
+      endpoint != command::Endpoint::kSentinel && IsOutsider(options_, peer_address, arrival);
   if (is_outsider && !outsider_refusal_.empty()) {
     SendRefusal(arrival, outsider_refusal_);
     NoteRefusal("other machines need a password (nokv auth enable, --requirepass-file)");
@@ -371,7 +371,8 @@ bool Server::Admit(Arrival& arrival) {
   NoteCertificate(options_, arrival, session);
   if (arrival.tls != nullptr) connection->UseTls(std::move(arrival.tls), arrival.input);
   session.peer_address = std::move(peer_address);
-  session.local_address = ToText(net::LocalAddressOf(descriptor));
+  session.local_address = ToText(local_address);
+  session.endpoint = endpoint;
   connection->shares_processor =
       processors_ == 2 && net::IsLoopbackIp(net::SplitAddress(session.peer_address).host);
   session.connected_ms = session.active_ms = host_.now_ms();
@@ -447,6 +448,7 @@ void Server::Drop(uint64_t id, Connection& connection) {
   host_.clients.sessions.erase(id);
   host_.clients.waiters.Remove(id);
   host_.messages.subscriptions.RemoveClient(id);
+  host_.messages.sentinel_subscriptions.RemoveClient(id);
   host_.messages.tracking.Stop(id);
   slow_subscribers_.erase(id);
   host_.clients.pause.Forget(id);

@@ -30,6 +30,7 @@
 #include "gateway/server/open_batch.h"
 #include "gateway/server/options.h"
 #include "gateway/server/peer_links.h"
+#include "gateway/server/ports.h"
 #include "gateway/server/ready_clients.h"
 #include "gateway/server/recent_changes.h"
 #include "gateway/server/shared_calls.h"
@@ -69,7 +70,10 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  uint16_t port() const;
+  uint16_t port() const { return port_; }
+
+  // Further ports can be added before Run().
+  Ports& ports() { return ports_; }
 
   // Serves until Stop(). If there is another gateway, it then sends its clients there for at most
   // 1 s. At last it finishes the open batches, sends the replies for at most 2 s, and returns.
@@ -138,6 +142,7 @@ class Server {
   void DropIfDone(uint64_t id, Connection& connection);
   void Drop(uint64_t id, Connection& connection);
   void DeliverMessages(uint64_t batch = 0, uint64_t since_nanos = 0);
+  void DeliverTo(const command::Subscriptions& subscriptions, const command::Message& message);
   void Deliver(uint64_t client, std::string_view push);
   void SendMessages(uint64_t client, Connection& connection);
   void TrackKey(const command::Message& message, uint64_t since_nanos);
@@ -181,7 +186,8 @@ class Server {
   std::unique_ptr<ReplySender> sender_;      // Null if there is only one processor.
   std::optional<SharedCalls> shared_calls_;  // Made by Run(), for its thread.
   std::vector<Connection*> together_;  // For shared_calls_; a member, so that its memory is reused.
-  int listener_ = -1;
+  Ports ports_;
+  uint16_t port_ = 0;
   int poller_ = -1;
   int waker_ = -1;
   int spare_descriptor_ = -1;  // For RefuseWithSpareDescriptor().

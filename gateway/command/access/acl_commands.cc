@@ -8,6 +8,7 @@
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/access/user_job.h"
 #include "gateway/command/arguments.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/host.h"
 
 #include <algorithm>
@@ -117,6 +118,7 @@ absl::Status AclCat(Call& call) {
   } else if (const std::optional<size_t> category = acl::FindCategory(call.arguments[2])) {
     const std::span<const Command* const> all = AllCommands();
     for (size_t place = 0; place < all.size(); ++place) {
+      if (!IsOffered(call.session, *all[place])) continue;
       if (CommandCatalog().MembersOf(*category)[place]) names.push_back(all[place]->name);
     }
   } else {

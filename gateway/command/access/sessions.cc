@@ -53,7 +53,14 @@ void AuthAs(Host& host, Session& session, const AccountPointer& account, Proof p
   session.is_authenticated = true;
   session.user = account->user.name;
   session.proof = proof;
-  session.permissions = PermissionsOf(host.access, account);
+  session.permissions = session.is_at_sentinel() ? nullptr : PermissionsOf(host.access, account);
+}
+
+bool IsSentinelPassword(const Host& host, const Session& session, std::string_view name,
+                        std::string_view password) {
+  const std::string& own = host.config.sentinel_password;
+  return session.is_at_sentinel() && name == acl::kDefaultUser && !own.empty() &&
+         IsSameSecret(password, own);
 }
 
 // True while PD doesn't tell the users (UserSet::Closed()). The stored default user may be limited
@@ -69,10 +76,15 @@ const AccountPointer& DisabledDefaultAccount() {
 }
 
 // Returns the proof if the password is right without a stored hash.
-std::optional<Proof> ProofWithoutHash(const Host& host, const users::Account* account,
+std::optional<Proof> ProofWithoutHash(const Call& call, const users::Account* account,
                                       std::string_view password) {
-  if (account == nullptr || !account->user.is_enabled) return std::nullopt;
-  if (NeedsNoPassword(host, account->user)) return Proof::kNone;
+  const Host& host = call.host;
+  if (account == nullptr) return std::nullopt;
+  if (IsSentinelPassword(host, call.session, account->user.name, password)) {
+    return Proof::kSentinelAccess;
+  }
+  if (!account->user.is_enabled) return std::nullopt;
+  if (NeedsNoPassword(host, call.session, account->user)) return Proof::kNone;
   const std::string& own = host.config.password;
   const bool is_own = account->user.name == acl::kDefaultUser && !own.empty();
   if (is_own && IsSameSecret(password, own)) return Proof::kGatewayPassword;
@@ -126,6 +138,7 @@ std::optional<NameAndSecret> CredentialsIn(const Command& command,
 
 // Returns false if the client can't stay the user that it is. `before` is null for the first users.
 bool RenewAuth(Host& host, Session& session, const users::UserSet* before) {
+  if (session.proof == Proof::kSentinelAccess) return true;
   const bool is_checking = host.access.user_set->is_checking();
   const AccountPointer account = FindAccount(host, session.user);
   if (account == nullptr) return false;
@@ -141,7 +154,7 @@ bool RenewAuth(Host& host, Session& session, const users::UserSet* before) {
     const AccountPointer old = FindAccount(*before, session.user);
     if (old == nullptr || old->user.passwords.salt != account->user.passwords.salt) return false;
   }
-  session.permissions = PermissionsOf(host.access, account);
+  AuthAs(host, session, account, session.proof);
   return true;
 }
 
@@ -193,9 +206,18 @@ AccountPointer FindAccount(const Host& host, std::string_view name) {
   return FindAccount(users::UserSet(), name);
 }
 
-bool NeedsNoPassword(const Host& host, const users::User& user) {
+bool MayAdministerSentinel(Call& call) {
+  if (call.session.proof == Proof::kSentinelAccess) return true;
+  const AccountPointer account = FindAccount(call.host, call.session.user);
+  return account != nullptr && acl::Permissions(CommandCatalog(), account->user)
+                                   .AllowsWithoutGrants({.command = PlaceOf(*call.command)});
+}
+
+bool NeedsNoPassword(const Host& host, const Session& session, const users::User& user) {
   if (host.access.knows_users() && host.access.user_set->is_checking()) return false;
-  return user.needs_no_password && (user.name != acl::kDefaultUser || host.config.password.empty());
+  const bool has_own = !host.config.password.empty() ||
+                       (session.is_at_sentinel() && !host.config.sentinel_password.empty());
+  return user.needs_no_password && (user.name != acl::kDefaultUser || !has_own);
 }
 
 void AuthAtConnect(Host& host, Session& session) {
@@ -206,15 +228,18 @@ void AuthAtConnect(Host& host, Session& session) {
     }
   }
   const AccountPointer account = FindAccount(host, acl::kDefaultUser);
+  if (session.is_at_sentinel() && host.config.sentinel_password.empty()) {
+    return AuthAs(host, session, account, Proof::kSentinelAccess);
+  }
   AuthAs(host, session, account, Proof::kNone);
-  if (account->user.is_enabled && NeedsNoPassword(host, account->user)) return;
+  if (account->user.is_enabled && NeedsNoPassword(host, session, account->user)) return;
   session.is_authenticated = false;
   session.permissions = NoPermissions();
 }
 
 bool AuthWithPassword(Call& call, std::string_view name, std::string_view password) {
   const AccountPointer account = FindAccount(call.host, name);
-  if (const std::optional<Proof> proof = ProofWithoutHash(call.host, account.get(), password)) {
+  if (const std::optional<Proof> proof = ProofWithoutHash(call, account.get(), password)) {
     AuthAs(call.host, call.session, account, *proof);
     return true;
   }
@@ -242,7 +267,7 @@ void PrepareQueuedAuth(Call& call, const Command& command) {
   const std::optional<NameAndSecret> shown = CredentialsIn(command, call.arguments);
   if (!shown || !call.host.access.knows_users()) return;
   const AccountPointer account = FindAccount(call.host, shown->name);
-  if (ProofWithoutHash(call.host, account.get(), shown->password)) return;
+  if (ProofWithoutHash(call, account.get(), shown->password)) return;
   if (KnownVerdict(call, account, shown->name, shown->password)) return;
   AwaitVerdict(call, account, shown->name, shown->password);
 }
@@ -253,8 +278,13 @@ void HoldForUsers(Host& host, Session& session, const Command* named,
   const bool has_subcommand = !named->subcommands.empty() && words.size() > 1;
   const Command* const command = has_subcommand ? FindSubcommand(*named, words[1]) : named;
   if (command == nullptr) return;
+  const std::optional<NameAndSecret> shown = CredentialsIn(*command, words);
+  if (shown ? IsSentinelPassword(host, session, shown->name, shown->password)
+            : session.is_at_sentinel() && session.is_authenticated) {
+    return;
+  }
   // The users may show that a client with a certificate needs no password.
-  const bool may_authenticate = CredentialsIn(*command, words) || !session.certificate_name.empty();
+  const bool may_authenticate = shown || !session.certificate_name.empty();
   if (!may_authenticate && !FindDenial(host, *PermissionsWithoutUsers(), *command, words, 0))
     return;
   if (command->handler == Follow) return;

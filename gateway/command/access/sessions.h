@@ -2,6 +2,7 @@
 // change.
 //
 // `--requirepass` is this gateway's own password of the user `default`, and cancels its `nopass`.
+// The password of the sentinel port does the same there, and works whatever the users are.
 //
 // Until a gateway knows the users, its clients may run only commands that show no data. Another
 // command waits once for the users, for kUsersWaitMs at most, and then fails with TRYAGAIN.
@@ -28,8 +29,11 @@ std::shared_ptr<const users::Account> FindAccount(const users::UserSet& users,
 // The same with the gateway's users, which may be unknown.
 std::shared_ptr<const users::Account> FindAccount(const Host& host, std::string_view name);
 
-// True if the user has `nopass`, and that has an effect at this gateway now.
-bool NeedsNoPassword(const Host& host, const users::User& user);
+// True if the user has `nopass`, and that has an effect at the client's port now.
+bool NeedsNoPassword(const Host& host, const Session& session, const users::User& user);
+
+// True if a client of the sentinel port has that port's own access, or a rule for the command.
+bool MayAdministerSentinel(Call& call);
 
 // Makes the client the user of its certificate, or else `default` if that needs no password.
 // Otherwise the client must authenticate.

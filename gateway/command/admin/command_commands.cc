@@ -2,6 +2,7 @@
 #include "gateway/command/access/command_catalog.h"
 #include "gateway/command/admin/command_tips.h"
 #include "gateway/command/arguments.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/key_specs.h"
 
@@ -87,7 +88,8 @@ void DescribeKeys(const KeySpec& spec, resp::Writer& reply) {
   }
 }
 
-void DescribeCommand(const Command& command, resp::Writer& reply) {
+void DescribeCommand(const Command& command, Call& call) {
+  resp::Writer& reply = call.reply;
   reply.Array(10);
   reply.Bulk(command.name);
   reply.Integer(command.arity);
@@ -115,9 +117,9 @@ void DescribeCommand(const Command& command, resp::Writer& reply) {
   for (const std::string_view tip : tips) reply.Bulk(tip);
   reply.Set(specs.size());
   for (const KeySpec& spec : specs) DescribeKeys(spec, reply);
-  const size_t subcommands = command.subcommands.size();
-  subcommands == 0 ? reply.Set(0) : reply.Array(subcommands);
-  for (const Command& subcommand : command.subcommands) DescribeCommand(subcommand, reply);
+  const std::vector<const Command*> subcommands = OfferedAmong(call.session, command.subcommands);
+  subcommands.empty() ? reply.Set(0) : reply.Array(subcommands.size());
+  for (const Command* const subcommand : subcommands) DescribeCommand(*subcommand, call);
 }
 
 }  // namespace
@@ -132,6 +134,7 @@ absl::Status Help(Call& call) {
   };
   if (command.handler != nullptr) add("(no subcommand)", command.summary);
   for (const Command& subcommand : command.subcommands) {
+    if (!IsOffered(call.session, subcommand)) continue;
     const std::string name = Uppered(subcommand.name.substr(command.name.size() + 1));
     add(subcommand.usage.empty() ? name : fmt::format("{} {}", name, subcommand.usage),
         subcommand.summary);
@@ -142,13 +145,14 @@ absl::Status Help(Call& call) {
 }
 
 absl::Status CommandAll(Call& call) {
-  call.reply.Array(Table().size());
-  for (const Command& command : Table()) DescribeCommand(command, call.reply);
+  const std::vector<const Command*> commands = OfferedAmong(call.session, Table());
+  call.reply.Array(commands.size());
+  for (const Command* const command : commands) DescribeCommand(*command, call);
   return absl::OkStatus();
 }
 
 absl::Status CommandCount(Call& call) {
-  call.reply.Integer(static_cast<int64_t>(Table().size()));
+  call.reply.Integer(static_cast<int64_t>(OfferedAmong(call.session, Table()).size()));
   return absl::OkStatus();
 }
 
@@ -158,10 +162,10 @@ absl::Status CommandInfo(Call& call) {
   call.reply.Array(names.size());
   for (const std::string_view name : names) {
     const Command* command = FindByFullName(name);
-    if (command == nullptr) {
+    if (command == nullptr || !IsOffered(call.session, *command)) {
       call.reply.Null();
     } else {
-      DescribeCommand(*command, call.reply);
+      DescribeCommand(*command, call);
     }
   }
   return absl::OkStatus();
@@ -193,7 +197,7 @@ absl::Status CommandList(Call& call) {
       const std::vector<std::string_view> categories = CategoriesOf(*command);
       is_wanted = std::find(categories.begin(), categories.end(), category) != categories.end();
     }
-    if (is_wanted) names.push_back(command->name);
+    if (is_wanted && IsOffered(call.session, *command)) names.push_back(command->name);
   }
   call.reply.Array(names.size());
   for (const std::string_view name : names) call.reply.Bulk(name);

@@ -1,5 +1,6 @@
 // COMMAND DOCS: describes the commands for redis-cli and other tools.
 #include "gateway/command/admin/argument_syntax.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 
 #include <string_view>
@@ -81,7 +82,8 @@ void DocumentArguments(const std::vector<Argument>& arguments, resp::Writer& rep
   }
 }
 
-void DocumentCommand(const Command& command, resp::Writer& reply) {
+void DocumentCommand(const Command& command, Call& call) {
+  resp::Writer& reply = call.reply;
   reply.Bulk(command.name);
   const std::vector<Argument> arguments = ArgumentsOf(command.name);
   reply.Map(3 + (arguments.empty() ? 0 : 1) + (command.subcommands.empty() ? 0 : 1));
@@ -98,8 +100,9 @@ void DocumentCommand(const Command& command, resp::Writer& reply) {
   }
   if (command.subcommands.empty()) return;
   reply.Bulk("subcommands");
-  reply.Map(command.subcommands.size());
-  for (const Command& subcommand : command.subcommands) DocumentCommand(subcommand, reply);
+  const std::vector<const Command*> subcommands = OfferedAmong(call.session, command.subcommands);
+  reply.Map(subcommands.size());
+  for (const Command* const subcommand : subcommands) DocumentCommand(*subcommand, call);
 }
 
 }  // namespace
@@ -112,8 +115,9 @@ absl::Status CommandDocs(Call& call) {
   for (const std::string_view name : call.arguments.subspan(2)) {
     if (const Command* command = FindByFullName(name)) commands.push_back(command);
   }
+  std::erase_if(commands, [&](const Command* one) { return !IsOffered(call.session, *one); });
   call.reply.Map(commands.size());
-  for (const Command* command : commands) DocumentCommand(*command, call.reply);
+  for (const Command* command : commands) DocumentCommand(*command, call);
   return absl::OkStatus();
 }
 

@@ -1,8 +1,11 @@
 // INFO: sections of lines, with the field names that clients and exporters expect.
 #include "gateway/command/arguments.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/host/saves.h"
+#include "gateway/command/host/sentinel_view.h"
+#include "gateway/command/referrals.h"
 #include "gateway/script/loaded_functions.h"
 #include "gateway/script/scripts.h"
 
@@ -52,13 +55,14 @@ std::string SystemName() {
 absl::Status AddServer(Call& call, std::string& out) {
   const Host& host = call.host;
   const uint64_t uptime_seconds = (host.now_ms() - host.process.started_ms) / 1000;
+  const std::string& address = call.session.local_address;
   out += "# Server\r\n";
   AddLine(out, "redis_version", kRedisVersion);
   AddLine(out, "redis_git_sha1", "00000000");
   AddLine(out, "redis_git_dirty", 0);
   AddLine(out, "redis_build_id", fmt::format("nokv-{}", host.process.version));
   AddLine(out, "nokv_version", host.process.version);
-  AddLine(out, "redis_mode", host.is_in_cluster_mode() ? "cluster" : "standalone");
+  AddLine(out, "redis_mode", ModeOf(call));
   AddLine(out, "os", SystemName());
   AddLine(out, "arch_bits", 64);
   AddLine(out, "monotonic_clock", "POSIX clock_gettime");
@@ -68,7 +72,9 @@ absl::Status AddServer(Call& call, std::string& out) {
   AddLine(out, "process_id", host.process.id);
   AddLine(out, "process_supervised", "no");
   AddLine(out, "run_id", host.process.run_id);
-  AddLine(out, "tcp_port", host.process.port);
+  AddLine(out, "tcp_port",
+          call.session.endpoint == Endpoint::kData ? std::to_string(host.process.port)
+                                                   : address.substr(address.rfind(':') + 1));
   AddLine(out, "server_time_usec", host.clock.WallMillis() * 1000);
   AddLine(out, "uptime_in_seconds", uptime_seconds);
   AddLine(out, "uptime_in_days", uptime_seconds / 86400);
@@ -245,7 +251,16 @@ absl::Status AddStats(Call& call, std::string& out) {
 
 absl::Status AddReplication(Call& call, std::string& out) {
   out += "# Replication\r\n";
-  AddLine(out, "role", "master");
+  const bool is_replica = call.session.endpoint == Endpoint::kReplica;
+  AddLine(out, "role", is_replica ? "slave" : "master");
+  if (is_replica) {
+    AddLine(out, "master_host", HostFor(call, call.host.membership.master()));
+    AddLine(out, "master_port", call.host.membership.master().port);
+    out += "master_link_status:up\r\nslave_priority:100\r\nreplica_announced:1\r\n";
+    AddZeros(out,
+             "master_last_io_seconds_ago master_sync_in_progress slave_read_repl_offset "
+             "slave_repl_offset slave_read_only");
+  }
   AddLine(out, "connected_slaves", 0);
   AddLine(out, "master_failover_state", "no-failover");
   AddLine(out, "master_replid", call.host.process.run_id);
@@ -346,13 +361,28 @@ absl::Status AddKeyspace(Call& call, std::string& out) {
   return absl::OkStatus();
 }
 
+absl::Status AddSentinel(Call& call, std::string& out) {
+  const GatewayCard& master = call.host.membership.master();
+  const SentinelView view = ViewOfSentinel(call.host.membership);
+  out +=
+      "# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\n";
+  AddZeros(
+      out,
+      "sentinel_running_scripts sentinel_scripts_queue_length sentinel_simulate_failure_flags");
+  AddLine(out, "master0",
+          fmt::format("name={},status=ok,address={}:{},slaves={},sentinels={}", master.service,
+                      HostFor(call, master), master.port, view.replicas.size(),
+                      view.sentinels.size() + 1));
+  return absl::OkStatus();
+}
+
 struct NamedSection {
   std::string_view name;
   Section add;
   bool is_default;
 };
 
-constexpr std::array<NamedSection, 13> kSections = {{
+constexpr std::array<NamedSection, 14> kSections = {{
     {"server", AddServer, true},
     {"clients", AddClients, true},
     {"memory", AddMemory, true},
@@ -366,9 +396,14 @@ constexpr std::array<NamedSection, 13> kSections = {{
     {"latencystats", AddLatencyStats, false},
     {"cluster", AddCluster, true},
     {"keyspace", AddKeyspace, true},
+    {"sentinel", AddSentinel, true},
 }};
 
 bool IsWanted(const Call& call, const NamedSection& section) {
+  const bool exists = call.session.is_at_sentinel()
+                          ? HasWord("server clients stats cpu sentinel", section.name)
+                          : section.add != AddSentinel;
+  if (!exists) return false;
   if (call.arguments.size() == 1) return section.is_default;
   for (const std::string_view word : call.arguments.subspan(1)) {
     if (IsWord(word, section.name) || IsWord(word, "all") || IsWord(word, "everything"))

@@ -5,6 +5,7 @@
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/command/host/limit_settings.h"
+#include "gateway/command/referrals.h"
 #include "gateway/resp/integer.h"
 
 #include <algorithm>
@@ -249,10 +250,25 @@ absl::Status ModuleList(Call& call) {
 }
 
 absl::Status Role(Call& call) {
-  call.reply.Array(3);
-  call.reply.Bulk("master");
-  call.reply.Integer(0);  // The replication offset.
-  call.reply.Array(0);    // The replicas.
+  const GatewayCard& master = call.host.membership.master();
+  if (call.session.is_at_sentinel()) {
+    call.reply.Array(2);
+    call.reply.Bulk("sentinel");
+    call.reply.Array(1);
+    call.reply.Bulk(master.service);
+  } else if (call.session.endpoint == Endpoint::kReplica) {
+    call.reply.Array(5);
+    call.reply.Bulk("slave");
+    call.reply.Bulk(HostFor(call, master));
+    call.reply.Integer(master.port);
+    call.reply.Bulk("connected");
+    call.reply.Integer(0);
+  } else {
+    call.reply.Array(3);
+    call.reply.Bulk("master");
+    call.reply.Integer(0);  // The replication offset.
+    call.reply.Array(0);    // The replicas.
+  }
   return absl::OkStatus();
 }
 

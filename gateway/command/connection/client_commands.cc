@@ -40,7 +40,8 @@ absl::Status SetSwitch(Call& call, bool* is_on) {
 
 std::string DescribeClient(const Host& host, const Session& session, size_t running_bytes) {
   const ClientRegistry& clients = host.clients;
-  const Subscriptions& subscriptions = host.messages.subscriptions;
+  const Subscriptions& subscriptions =
+      session.is_at_sentinel() ? host.messages.sentinel_subscriptions : host.messages.subscriptions;
   std::string flags = clients.monitors.contains(session.id) ? "O" : "";
   if (session.is_subscriber) flags += 'P';
   if (session.block != nullptr) flags += 'x';
@@ -169,9 +170,10 @@ absl::Status ClientList(Call& call) {
   const auto& arguments = call.arguments;
   const auto& sessions = call.host.clients.sessions;
   std::string lines;
-  const bool shows_all = MaySeeOtherUsers(call);
+  const bool shows_all = MaySeeOtherUsers(call) && !call.session.is_at_sentinel();
   const auto add = [&](const Session& session) {
     if (!shows_all && session.user != call.session.user) return;
+    if (call.session.is_at_sentinel() && !session.is_at_sentinel()) return;
     lines += DescribeClient(call.host, session, &session == &call.session ? RunningBytes(call) : 0);
     lines += '\n';
   };

@@ -3,6 +3,7 @@
 #include "gateway/command/access/checks.h"
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/arguments.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/handlers.h"
 #include "gateway/command/host.h"
 #include "gateway/resp/integer.h"
@@ -133,7 +134,8 @@ absl::Status Auth(Call& call) {
   if (arguments.size() > 3) {
     call.reply.Error(kSyntaxError);
   } else if (arguments.size() == 2 &&
-             NeedsNoPassword(call.host, FindAccount(call.host, acl::kDefaultUser)->user)) {
+             NeedsNoPassword(call.host, call.session,
+                             FindAccount(call.host, acl::kDefaultUser)->user)) {
     call.reply.Error(call.host.access.knows_users() ? kNeedlessPassword : kUsersUnknown);
   } else if (AuthWithPassword(call, arguments.size() == 2 ? acl::kDefaultUser : arguments[1],
                               arguments.back())) {
@@ -162,7 +164,7 @@ absl::Status Hello(Call& call) {
   // As in Redis, the reply already uses the new protocol.
   resp::Writer& reply = call.reply;
   reply.set_protocol(session.protocol);
-  reply.Map(7);
+  reply.Map(session.is_at_sentinel() ? 6 : 7);
   reply.Bulk("server");
   reply.Bulk("redis");
   reply.Bulk("version");
@@ -172,9 +174,11 @@ absl::Status Hello(Call& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(session.id));
   reply.Bulk("mode");
-  reply.Bulk(call.host.is_in_cluster_mode() ? "cluster" : "standalone");
-  reply.Bulk("role");
-  reply.Bulk("master");
+  reply.Bulk(ModeOf(call));
+  if (!session.is_at_sentinel()) {
+    reply.Bulk("role");
+    reply.Bulk(session.endpoint == Endpoint::kReplica ? "replica" : "master");
+  }
   reply.Bulk("modules");
   reply.Array(0);
   return absl::OkStatus();

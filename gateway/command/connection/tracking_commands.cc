@@ -32,7 +32,8 @@ std::optional<TrackingWords> ReadTrackingWords(Call& call) {
       const std::optional<int64_t> id = ReadInteger(call, rest[++i]);
       if (!id) return std::nullopt;
       options.redirect = static_cast<uint64_t>(*id);
-      if (!call.host.clients.sessions.contains(options.redirect)) {
+      const auto target = call.host.clients.sessions.find(options.redirect);
+      if (target == call.host.clients.sessions.end() || target->second->is_at_sentinel()) {
         call.reply.Error("ERR The client ID you want redirect to does not exist");
         return std::nullopt;
       }

@@ -21,11 +21,17 @@ absl::Status ClusterSlots(Call& call);
 
 // sentinel_commands.cc
 absl::Status SentinelCheckQuorum(Call& call);
+absl::Status SentinelConfigure(Call& call);
+absl::Status SentinelFailover(Call& call);
+absl::Status SentinelFlushConfig(Call& call);
+absl::Status SentinelIsMasterDown(Call& call);
 absl::Status SentinelMaster(Call& call);
 absl::Status SentinelMasterAddress(Call& call);
 absl::Status SentinelMasters(Call& call);
 absl::Status SentinelMyId(Call& call);
+absl::Status SentinelPendingScripts(Call& call);
 absl::Status SentinelReplicas(Call& call);
+absl::Status SentinelReset(Call& call);
 absl::Status SentinelSentinels(Call& call);
 
 }  // namespace nokv::command

@@ -1,4 +1,6 @@
 #include "gateway/backend/key_encoding.h"
+#include "gateway/command/access/sessions.h"
+#include "gateway/command/endpoints.h"
 #include "gateway/command/test_client.h"
 
 namespace nokv::command {
@@ -26,6 +28,41 @@ TEST_CASE("SENTINEL names the master and the other gateways", "[command]") {
   CHECK(client({"SENTINEL", "CKQUORUM", "nokv"}).starts_with("+OK 2 usable"));
   CHECK(client({"SENTINEL", "MYID"}) == "$1\r\nA\r\n");
   CHECK(client({"SENTINEL", "MASTER", "other"}) == "-ERR No such master with that name\r\n");
+}
+
+TEST_CASE("no command of the sentinel port uses keys", "[command]") {
+  for (const Command* const command : AllCommands()) {
+    if (!IsOfferedAtSentinel(*command)) continue;
+    CHECK((command->flags & (kWrite | kReadOnly | kUsesKeys | kMayWrite)) == 0);
+  }
+}
+
+TEST_CASE("the sentinel's password holds only at its port, whatever the users are", "[command]") {
+  Client client;
+  client.host.config.sentinel_password = "secret";
+  client.session.endpoint = Endpoint::kSentinel;
+  AuthAtConnect(client.host, client.session);
+  CHECK(client({"AUTH", "default", "any"}).starts_with("-WRONGPASS"));
+  CHECK(client({"PING"}).starts_with("-NOAUTH"));
+  CHECK(client({"AUTH", "secret"}) == kOk);
+  UseUsers(client.host, std::make_shared<users::UserSet>(users::UserSet::Closed()));
+  CHECK(client({"PING"}) == "+PONG\r\n");
+  CHECK(client({"AUTH", "secret"}) == kOk);
+  client.session.endpoint = GENERATE(Endpoint::kData, Endpoint::kReplica);
+  CHECK(client({"AUTH", "secret"}) != kOk);
+}
+
+TEST_CASE("SENTINEL FAILOVER takes the master's place, or gives it up", "[command]") {
+  Client client;
+  CHECK(client({"SENTINEL", "FAILOVER", "nokv"}).starts_with("-ERR unknown subcommand"));
+  client.session.endpoint = Endpoint::kSentinel;
+  CHECK(client({"SENTINEL", "FAILOVER", "nokv"}).starts_with("-NOGOODSLAVE"));
+  AddSecondGateway(client);
+  CHECK(client({"SENTINEL", "FAILOVER", "nokv"}) == kOk);
+  CHECK(client.host.membership.master().id == "A");
+  client.host.membership.NoteCard(2, {.id = "B", .host = "b", .port = 2});
+  CHECK(client({"SENTINEL", "FAILOVER", "nokv"}) == kOk);
+  CHECK(client.host.membership.master().id == "B");
 }
 
 TEST_CASE("a gateway without a known host names the one that the client has used", "[command]") {

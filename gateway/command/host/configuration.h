@@ -20,8 +20,9 @@ struct Configuration {
 
   std::map<std::string, std::string, std::less<>> settings;  // For CONFIG; names in lower case.
   types::NodeLimits node_limits;                             // As in `settings`.
-  uint32_t event_classes = 0;  // As notify-keyspace-events in `settings` (event_classes.h).
-  std::string password;        // This gateway's own one for the user `default`, or empty.
+  uint32_t event_classes = 0;     // As notify-keyspace-events in `settings` (event_classes.h).
+  std::string password;           // This gateway's own one for the user `default`, or empty.
+  std::string sentinel_password;  // If empty, the sentinel port is open to all.
   std::string durability = "L1";
   uint64_t idle_timeout_ms = 0;  // As `timeout` in `settings`; 0: idle clients stay.
 

@@ -44,6 +44,18 @@ void GatewayMembership::Leave() {
   Decide();
 }
 
+bool GatewayMembership::SwitchMaster() {
+  if (serving_.size() < 2 || own_.is_leaving) return false;
+  const std::string before = master_.id;
+  own_.term = before == own_.id ? 0 : ++highest_term_;
+  // Without a term, the oldest gateway becomes the master.
+  for (const GatewayCard& card : serving_) {
+    own_.started_ms = std::max(own_.started_ms, card.started_ms + 1);
+  }
+  Decide();
+  return master_.id != before;
+}
+
 void GatewayMembership::NoteList(std::set<uint64_t> peers) {
   listed_ = std::move(peers);
   if (!first_list_ms_ || now_ms_ >= last_list_ms_ + kSilenceMs) first_list_ms_ = now_ms_;

@@ -42,7 +42,7 @@ struct GatewayCard {
   // Where clients reach it. Only the own host can be empty, while it isn't known.
   std::string host = {};
   uint16_t port = 0;
-  uint64_t started_ms = 0;  // Unix time.
+  uint64_t started_ms = 0;  // Unix time. SwitchMaster() moves it forward.
   uint64_t term = 0;        // 0: it doesn't claim to be the master.
   bool is_in_cluster_mode = false;
   bool is_leaving = false;
@@ -50,6 +50,10 @@ struct GatewayCard {
   // `host` is a loopback address, but the gateway listens on all addresses of this machine.
   bool has_any_host = false;
   Impairment by_faults = Impairment::kNone;
+  // Where clients reach its other ports (command/endpoints.h); 0 if it lacks one.
+  std::string sentinel_host = {};  // Empty if it is `host`.
+  uint16_t sentinel_port = 0;
+  uint16_t replica_port = 0;
 
   Impairment impairment() const { return has_cluster ? by_faults : Impairment::kNoCluster; }
 
@@ -91,6 +95,9 @@ class GatewayMembership {
 
   // From now on this gateway names others, if there are any.
   void Leave();
+
+  // Takes the master's place, or gives it up. Returns false if that changes nothing.
+  bool SwitchMaster();
 
   // Call this whenever the list of gateways was read from the cluster. `peers` have records there.
   void NoteList(std::set<uint64_t> peers);

@@ -13,6 +13,7 @@ namespace nokv::command {
 
 struct Messaging {
   Subscriptions subscriptions;
+  Subscriptions sentinel_subscriptions;  // They get only the events of the sentinel port.
   Tracking tracking;
   Outbox outbox;                        // Messages of all open batches.
   uint64_t unknown_change_ends_ms = 0;  // See NoteUnknownChange(); 0: there is none.

@@ -11,19 +11,24 @@
 namespace nokv::command {
 namespace {
 
+Subscriptions& SubscriptionsOf(Host& host, const Session& session) {
+  return session.is_at_sentinel() ? host.messages.sentinel_subscriptions
+                                  : host.messages.subscriptions;
+}
+
 // Returns the client's number of subscriptions for a reply: to shard channels, or to channels and
 // patterns together.
 size_t CountFor(const Call& call, Topic kind) {
-  const Subscriptions& subscriptions = call.host.messages.subscriptions;
+  const Subscriptions& subscriptions = SubscriptionsOf(call.host, call.session);
   const uint64_t client = call.session.id;
   if (kind == Topic::kShardChannel) return subscriptions.CountOf(client, kind);
   return subscriptions.CountOf(client, Topic::kChannel) +
          subscriptions.CountOf(client, Topic::kPattern);
 }
 
-void NoteSubscriptions(const Host& host, Session& session) {
-  session.is_subscriber = host.messages.subscriptions.CountOf(session.id) > 0;
-  session.subscription_bytes = host.messages.subscriptions.BytesOf(session.id);
+void NoteSubscriptions(Host& host, Session& session) {
+  session.is_subscriber = SubscriptionsOf(host, session).CountOf(session.id) > 0;
+  session.subscription_bytes = SubscriptionsOf(host, session).BytesOf(session.id);
 }
 
 // Notes the change for EXEC, which may run again and must then undo it.
@@ -34,7 +39,7 @@ void NoteChange(Call& call, Topic kind, std::string_view name, bool is_added) {
 }
 
 absl::Status Subscribe(Call& call, Topic kind, std::string_view word) {
-  Subscriptions& subscriptions = call.host.messages.subscriptions;
+  Subscriptions& subscriptions = SubscriptionsOf(call.host, call.session);
   const uint64_t client = call.session.id;
   for (const std::string_view name : call.arguments.subspan(1)) {
     if (subscriptions.Add(client, kind, name)) {
@@ -57,9 +62,10 @@ absl::Status Subscribe(Call& call, Topic kind, std::string_view word) {
 
 absl::Status Unsubscribe(Call& call, Topic kind, std::string_view word) {
   std::vector<std::string> names(call.arguments.begin() + 1, call.arguments.end());
-  if (names.empty()) names = call.host.messages.subscriptions.NamesOf(call.session.id, kind);
+  if (names.empty())
+    names = SubscriptionsOf(call.host, call.session).NamesOf(call.session.id, kind);
   for (const std::string& name : names) {
-    if (call.host.messages.subscriptions.Remove(call.session.id, kind, name)) {
+    if (SubscriptionsOf(call.host, call.session).Remove(call.session.id, kind, name)) {
       NoteChange(call, kind, name, false);
     }
     call.reply.Push(3);
@@ -78,6 +84,10 @@ absl::Status Unsubscribe(Call& call, Topic kind, std::string_view word) {
 }
 
 absl::Status Publish(Call& call, Topic kind) {
+  if (call.session.is_at_sentinel()) {
+    call.reply.Error("ERR Only HELLO messages are accepted by Sentinel instances.");
+    return absl::OkStatus();
+  }
   const std::string_view channel = call.arguments[1];
   const size_t receivers = call.host.messages.subscriptions.CountReceivers(kind, channel);
   // Send the message anyway if there are other gateways: a client there may have just subscribed.
