@@ -101,6 +101,8 @@ void AddDoctorsFlags(CLI::App& command, doctor::Words& words) {
       ->type_name("HOST:PORT");
   command.add_option("--metrics-addr", words.metrics_addr, "Address for the metrics")
       ->type_name("HOST:PORT");
+  command.add_option("--sentinel-addr", words.sentinel_addr, "Address of nokv-redis's sentinel")
+      ->type_name("HOST:PORT");
   command.add_option("--memory", words.memory, "Memory for write buffers and caches")
       ->type_name("BYTES");
   command.add_option("--maxclients", words.clients_max, "Largest number of clients of nokv-redis")
@@ -130,8 +132,10 @@ void IgnoreOtherDaemonFlags(const CLI::App& app, CLI::App& command) {
     }
   }
   // nokv-redis is another program. The integration test compares this list with its help.
-  for (const char* flag : {"--durability", "--key-writes-max", "--log-level", "--rdb-file",
-                           "--requirepass", "--requirepass-file", "--sentinel-name"}) {
+  for (const char* flag :
+       {"--durability", "--key-writes-max", "--log-level", "--rdb-file", "--requirepass",
+        "--requirepass-file", "--sentinel-name", "--sentinel-pass", "--sentinel-pass-file",
+        "--advertise-sentinel-addr", "--replica-port", "--advertise-replica-port"}) {
     ignore(flag, /*has_value=*/true);
   }
   for (const char* flag : {"--cluster-mode", "--insecure", "--no-io-uring"}) {

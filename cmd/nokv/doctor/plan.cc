@@ -48,6 +48,7 @@ absl::Status AddOtherSettings(const Words& words, const config::Topology* topolo
   RETURN_IF_ERROR(
       AddPort("--addr", is_redis && words.addr.empty() ? "127.0.0.1:6380" : words.addr, plan));
   RETURN_IF_ERROR(AddPort("--metrics-addr", words.metrics_addr, plan));
+  RETURN_IF_ERROR(AddPort("--sentinel-addr", words.sentinel_addr, plan));
   if (!words.advertise_addr.empty()) {
     RETURN_IF_ERROR(net::ParseAddressFlag("--advertise-addr", words.advertise_addr).status());
     // No process of NoKV calls nokv-redis there. Clients may use another name, as on Kubernetes.

@@ -31,6 +31,7 @@ struct Words {
   std::string addr = {};
   std::string advertise_addr = {};
   std::string metrics_addr = {};
+  std::string sentinel_addr = {};
   std::string pd_addr = {};
   std::optional<std::string> join = {};
   std::vector<std::string> peers = {};
