@@ -12,9 +12,11 @@ import itertools
 import pathlib
 import random
 import sys
+import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests" / "integration"))
 from harness import redis_server  # noqa: E402
+from harness.daemons import Daemon, free_port, listens, wait_until  # noqa: E402
 
 KEYS = 1_000_000
 CACHED_KEYS = 100_000
@@ -52,14 +54,18 @@ def main() -> None:
     keys = [b"key:%07d" % i for i in random.Random(1).choices(range(KEYS), cum_weights=weights, k=READS)]
     for policy in sys.argv[2:] or ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu"]:
         for memory in (None, "128MiB", "2MiB"):
-            with redis_server.scratch() as folder:
-                server = (redis_server.Nokv(sys.argv[1], redis_server.workdir(folder), "--memory", memory)
-                          if memory else redis_server.RealRedis())
+            with tempfile.TemporaryDirectory() as folder:
+                port = free_port()
+                ours = [sys.argv[1], "--workdir", f"{folder}/data", "--addr", f"127.0.0.1:{port}"]
+                theirs = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", ""]
+                server = (Daemon(f"nokv-redis --memory {memory}", [*ours, "--memory", memory], f"{folder}/log")
+                          if memory else Daemon("redis-server", theirs, f"{folder}/log"))
+                server.start()
                 try:
-                    name = f"nokv-redis --memory {memory}" if memory else "redis-server"
-                    print(f"{policy:16}{name:28}{measure(server.port, policy, keys)}", flush=True)
+                    wait_until("the server listens", lambda: listens(port), watched=[server])
+                    print(f"{policy:16}{server.name:28}{measure(port, policy, keys)}", flush=True)
                 finally:
-                    server.stop()
+                    server.kill()
 
 
 if __name__ == "__main__":

@@ -73,10 +73,18 @@ EmbeddedServer::Words RandomSizeChange(Random& random) {
     return CacheServer::WithPairs({names[random.Uniform(names.size())], key()}, pairs);
   }
   const std::vector<EmbeddedServer::Words> commands = {
-      {"SET", key(), value},        {"APPEND", key(), value},  {"XADD", key(), "*", "f", value},
-      {"DEL", key(), key()},        {"PEXPIRE", key(), "300"}, {"RENAME", key(), key()},
-      {"COPY", key(), key()},       {"MOVE", key(), "1"},      {"LPOP", key(), "700"},
-      {"ZINCRBY", key(), "1", "1"}, {"SWAPDB", "0", "1"}};
+      {"SET", key(), value},
+      {"APPEND", key(), value},
+      {"XADD", key(), "*", "f", value},
+      {"DEL", key(), key()},
+      {"PEXPIRE", key(), "300"},
+      {"RENAME", key(), key()},
+      {"COPY", key(), key()},
+      {"MOVE", key(), "1"},
+      {"LPOP", key(), "700"},
+      {"ZINCRBY", key(), "1", "1"},
+      {"HPEXPIRE", key(), "300", "FIELDS", "2", "0", "2"},
+      {"SWAPDB", "0", "1"}};
   return commands[random.Uniform(commands.size())];
 }
 
@@ -164,6 +172,18 @@ TEST_CASE("a key that loses its expiry after it was sampled stays", "[eviction]"
   cache({"SETEX", "large", "1000", std::string(50'000, 'v')});
   CHECK(cache.Existing(500, "page") == 499);
   CHECK(cache({"EXISTS", "large"}) == ":0\r\n");
+}
+
+TEST_CASE("expiring fields don't make a key volatile", "[eviction]") {
+  CacheServer cache;
+  cache.Limit(CacheServer::kPlenty);
+  cache.ForKeys(300, {"HSETEX", "hash", "EX", "100", "FIELDS", "1", "f", "v"});
+  cache.Limit(cache.Used() + 50'000, GENERATE("volatile-lru", "volatile-ttl"));
+  cache.ForKeys(500, {"SETEX", "page", "1000", cache.value});
+  CHECK(cache({"SET", "large", std::string(60'000, 'v')}) == "+OK\r\n");
+  CHECK(cache.Figures().evicted_keys == 500);
+  CHECK(cache({"SET", "k", "v"}).starts_with("-OOM"));
+  CHECK(cache.Existing(300, "hash") == 300);
 }
 
 TEST_CASE("a large collection makes room for many keys, and its watchers notice", "[eviction]") {

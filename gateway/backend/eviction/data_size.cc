@@ -3,6 +3,7 @@
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/key_index.h"
+#include "gateway/backend/object_encoding.h"
 
 #include <algorithm>
 #include <numeric>
@@ -43,6 +44,9 @@ std::vector<RowSize> ReadRowSizes(DB& db, std::span<const std::string_view> keys
       size.is_unreadable = !are_read && !db.MultiGet({}, std::span(&row, 1), &values).ok();
       if (size.is_unreadable || !row.is_found) continue;
       size = {.bytes = RowBytes(row.key, row.value), .expiry_ms = row.expiry_ms};
+      Object object;
+      size.is_volatile = row.expiry_ms != 0 && DecodeObject(row.value, &object).ok() &&
+                         object.key_expiry_ms() != 0;
     }
   }
   return sizes;

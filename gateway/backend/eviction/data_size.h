@@ -37,6 +37,9 @@ uint64_t RowBytes(std::string_view key, std::string_view value);
 struct RowSize {
   uint64_t bytes = 0;      // 0 if the row is absent.
   uint64_t expiry_ms = 0;  // As in the engine.
+  // The row is an object whose key has an expiry. A hash that ends with its fields has `expiry_ms`
+  // even without one.
+  bool is_volatile = false;
   bool is_unreadable = false;
 };
 

@@ -120,6 +120,7 @@ absl::StatusOr<bool> Evictor::FreeSome(Evictable& data) {
   if (is_full_) return false;
   ASSIGN_OR_RETURN(const std::vector<DecodedKey> keys,
                    victims_->Take(size_->bytes() - settings_.bytes_max));
+  is_full_ = keys.empty() && victims_->finds_only_persistent();
   if (keys.empty()) return false;
   ASSIGN_OR_RETURN(const uint64_t evicted, data.Evict(keys));
   evicted_keys_ += evicted;

@@ -9,7 +9,9 @@
 namespace nokv::backend {
 namespace {
 
-constexpr size_t kVictimsMax = 64;
+constexpr size_t kVictimsMax = 64;  // From one sample.
+constexpr size_t kJudgedTogetherMax = 12;
+constexpr int kSamplesTriedMax = 3;
 
 }  // namespace
 
@@ -19,12 +21,10 @@ uint64_t Victims::RankOf(const Candidate& candidate) {
   return usage_.RankOf(candidate.key);
 }
 
-absl::Status Victims::Refill() {
-  const EvictionPolicy& policy = settings_.policy;
-  KeySampler& sampler = policy.is_volatile ? samplers_.expiring : samplers_.all;
-  ASSIGN_OR_RETURN(std::vector<std::string> rows,
-                   policy.order == EvictionOrder::kTtl ? sampler.First() : sampler.Sample());
-  if (rows.empty()) return absl::OkStatus();
+void Victims::Refill(std::vector<std::string> rows) {
+  waiting_.clear();
+  sampled_ = rows.size();
+  persistent_ = 0;
   for (std::string& row : rows) {
     Candidate candidate{.key = std::move(row), .lot = random_.Next()};
     if (std::optional<DecodedExpiry> record = DecodeExpiryKey(candidate.key)) {
@@ -34,46 +34,62 @@ absl::Status Victims::Refill() {
     candidate.rank = RankOf(candidate);
     waiting_.push_back(std::move(candidate));
   }
-  // Runs of neighbours tell less than independent keys, so this looks at twice as many as Redis.
-  const size_t count = std::clamp<size_t>(rows.size() / (2 * settings_.samples), 1, kVictimsMax);
-  std::partial_sort(waiting_.begin(), waiting_.begin() + static_cast<ptrdiff_t>(count),
-                    waiting_.end(), [](const Candidate& a, const Candidate& b) {
-                      return std::pair(a.rank, a.lot) < std::pair(b.rank, b.lot);
-                    });
-  waiting_.resize(count);
-  std::reverse(waiting_.begin(), waiting_.end());
-  std::vector<std::string_view> keys(count);
-  for (size_t i = 0; i < count; ++i) keys[i] = waiting_[i].key;
-  const std::vector<RowSize> sizes = ReadRowSizes(db_, keys);
-  for (size_t i = 0; i < count; ++i) waiting_[i].bytes = sizes[i].bytes;
-  return absl::OkStatus();
+  std::sort(waiting_.begin(), waiting_.end(), [](const Candidate& a, const Candidate& b) {
+    return std::pair(a.rank, a.lot) > std::pair(b.rank, b.lot);
+  });
 }
 
-absl::StatusOr<std::vector<DecodedKey>> Victims::TakeWaiting(uint64_t bytes) {
-  std::vector<DecodedKey> keys;
-  for (uint64_t taken_bytes = 0; taken_bytes < bytes && !waiting_.empty();) {
-    Candidate candidate = std::move(waiting_.back());
-    waiting_.pop_back();
-    // Since the sample, the key may have been removed, used, or made persistent.
-    uint64_t engine_expiry_ms = 0;
-    ASSIGN_OR_RETURN(const bool exists, db_.GetExpiry({}, candidate.key, &engine_expiry_ms));
-    candidate.expiry_ms = ObjectExpiryOf(engine_expiry_ms);
-    if (!exists || RankOf(candidate) > candidate.rank) continue;
-    if (settings_.policy.is_volatile && candidate.expiry_ms == 0) continue;
-    if (std::optional<DecodedKey> key = DecodeObjectKey(candidate.key)) {
-      keys.push_back(*std::move(key));
-    }
-    if (HasRecords(engine_expiry_ms)) break;
-    taken_bytes += candidate.bytes;
+// Runs of neighbours tell less than independent keys, so a victim takes twice Redis's samples.
+bool Victims::has_waiting() const {
+  const size_t eligible = sampled_ - persistent_;
+  const size_t taken = eligible - waiting_.size();
+  return taken < kVictimsMax && taken * 2 * settings_.samples < eligible;
+}
+
+// Returns true if the key may go. Since the sample, it may have been used, changed or removed.
+bool Victims::Judge(Candidate& candidate, const RowSize& row) {
+  if (row.bytes == 0 && !row.is_unreadable) return false;
+  if (settings_.policy.is_volatile && !row.is_volatile) {
+    ++persistent_;
+    return false;
   }
-  return keys;
+  candidate.expiry_ms = ObjectExpiryOf(row.expiry_ms);
+  return RankOf(candidate) <= candidate.rank;
+}
+
+std::vector<DecodedKey> Victims::TakeWaiting(uint64_t bytes) {
+  std::vector<DecodedKey> victims;
+  uint64_t taken_bytes = 0;
+  // Reads together are faster, but often one key is enough.
+  for (size_t count = 1; has_waiting(); count = std::min(2 * count, kJudgedTogetherMax)) {
+    std::vector<std::string_view> keys(std::min(count, waiting_.size()));
+    for (size_t i = 0; i < keys.size(); ++i) keys[i] = waiting_[waiting_.size() - 1 - i].key;
+    for (const RowSize& row : ReadRowSizes(db_, keys)) {
+      if (!has_waiting()) break;
+      std::optional<DecodedKey> key = DecodeObjectKey(waiting_.back().key);
+      const bool is_victim = Judge(waiting_.back(), row) && key.has_value();
+      waiting_.pop_back();
+      if (!is_victim) continue;
+      victims.push_back(*std::move(key));
+      taken_bytes += row.bytes;
+      if (taken_bytes >= bytes || HasRecords(row.expiry_ms)) return victims;
+    }
+  }
+  return victims;
 }
 
 absl::StatusOr<std::vector<DecodedKey>> Victims::Take(uint64_t bytes) {
-  ASSIGN_OR_RETURN(std::vector<DecodedKey> keys, TakeWaiting(bytes));
-  if (!keys.empty() || !waiting_.empty()) return keys;
-  RETURN_IF_ERROR(Refill());
-  return TakeWaiting(bytes);
+  KeySampler& sampler = settings_.policy.is_volatile ? samplers_.expiring : samplers_.all;
+  std::vector<DecodedKey> victims = TakeWaiting(bytes);
+  // Hashes that end with their fields can fill a sample, or the beginning of the expiry index.
+  for (int i = 0; i < kSamplesTriedMax && victims.empty(); ++i) {
+    const bool wants_first = i == 0 && settings_.policy.order == EvictionOrder::kTtl;
+    ASSIGN_OR_RETURN(std::vector<std::string> rows,
+                     wants_first ? sampler.First() : sampler.Sample());
+    Refill(std::move(rows));
+    victims = TakeWaiting(bytes);
+  }
+  return victims;
 }
 
 }  // namespace nokv::backend

@@ -23,9 +23,12 @@ class Victims {
           Random& random)
       : db_(db), settings_(settings), samplers_(samplers), usage_(usage), random_(random) {}
 
-  // Returns up to 64 keys, and no more than are needed to free `bytes`. A key with records is the
+  // Returns some keys, but no more than are needed to free `bytes`. A key with records is the
   // last one, because their size is unknown. The caller must remove the keys before other writes.
   absl::StatusOr<std::vector<DecodedKey>> Take(uint64_t bytes);
+
+  // True if the last sample had only keys that a volatile policy must keep.
+  bool finds_only_persistent() const { return sampled_ > 0 && persistent_ == sampled_; }
 
  private:
   struct Candidate {
@@ -33,12 +36,13 @@ class Victims {
     uint64_t expiry_ms = 0;  // Only with a volatile policy.
     uint64_t rank = 0;
     uint64_t lot = 0;  // A random number that decides between equal ranks.
-    uint64_t bytes = 0;
   };
 
   uint64_t RankOf(const Candidate& candidate);
-  absl::Status Refill();
-  absl::StatusOr<std::vector<DecodedKey>> TakeWaiting(uint64_t bytes);
+  void Refill(std::vector<std::string> rows);
+  bool has_waiting() const;
+  bool Judge(Candidate& candidate, const RowSize& row);
+  std::vector<DecodedKey> TakeWaiting(uint64_t bytes);
 
   DB& db_;
   const LimitSettings& settings_;
@@ -46,6 +50,8 @@ class Victims {
   UsageTable& usage_;
   Random& random_;
   std::vector<Candidate> waiting_;  // The lowest rank is last.
+  size_t sampled_ = 0;
+  size_t persistent_ = 0;  // Candidates of this sample that turned out to have no expiry.
 };
 
 }  // namespace nokv::backend
