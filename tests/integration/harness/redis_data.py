@@ -278,14 +278,14 @@ def _database_content(connection, counters):
         yield key, {"type": kind.decode(), "expiry": expiry, "value": value}
 
 
-def content(port, counters=False):
+def content(port, counters=False, databases=16):
     """Returns {(database, key): {"type", "expiry", "value"}} and {("library", name): source}.
 
     `counters` adds those of streams and groups, which not all versions send to their replicas."""
     connection = redis.Connection(host="127.0.0.1", port=port, socket_timeout=300)
     result = {}
     try:
-        for database in range(16):
+        for database in range(databases):
             _ask_or_raise(connection, [["SELECT", database]])
             for key, value in _database_content(connection, counters):
                 result[database, key] = value
