@@ -9,6 +9,7 @@
 #include "gateway/backend/format_record.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
+#include "gateway/cluster/shared/stored_scripts.h"
 #include "lib/net/socket/resolver.h"
 #include "lib/net/socket/socket.h"
 
@@ -52,15 +53,19 @@ class Gateways {
         health_(parts.health),
         server_(server),
         host_(host),
+        service_(host.membership.own().service),
         expired_(connection_.client(), connection_.executor()),
         watch_(std::in_place, [this](const auto&) { return Look(); }),
         expiry_watch_(std::in_place,
-                      [this](const auto& is_stopping) { return ReportExpired(is_stopping); }) {}
+                      [this](const auto& is_stopping) { return ReportExpired(is_stopping); }),
+        script_sweep_(std::in_place, [this](const auto&) { return SweepScripts(); }) {}
 
   ~Gateways() {
+    script_sweep_.reset();
     expiry_watch_.reset();
     watch_.reset();
     if (heartbeat_) heartbeat_->Leave();
+    if (has_list_) StoreShownLayout();
     if (list_) list_->Leave();
   }
 
@@ -82,6 +87,8 @@ class Gateways {
     // Until the first list, commands can't write the newest format. So don't wait a whole period.
     if (!others.ok()) return has_list_ ? kPeriod : 5 * kFirstListPause;
     backend_.set_format_max(list_->CommonFormat());
+    host_.peers.NoteScriptEpoch(list_->script_epoch());
+    host_.peers.NoteShownLayout(list_->ShownLayout(service_));
     WarnOfOlderGateways(*others);
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
@@ -94,7 +101,24 @@ class Gateways {
     }
     server_.SetPeers(std::move(peers), own_host_);
     has_list_ = true;
+    StoreShownLayout();
     return kPeriod;
+  }
+
+  // A client can outlive all gateways. The next look corrects a failed or overwritten record.
+  void StoreShownLayout() {
+    const uint64_t shown = host_.peers.shown_layout;
+    if (shown != list_->ShownLayout(service_))
+      list_->StoreShownLayout(service_, shown).IgnoreError();
+  }
+
+  absl::Duration SweepScripts() {
+    const uint64_t epoch = host_.peers.script_epoch;
+    if (epoch <= swept_epoch_) return kPeriod;
+    client::BlockingClient client(connection_.client(), connection_.executor());
+    const absl::StatusOr<bool> has_more = cluster::RemoveScriptsBefore(client, epoch);
+    if (!has_more.value_or(true)) swept_epoch_ = epoch;
+    return has_more.value_or(false) ? kExpiryPeriod : kPeriod;
   }
 
   void WarnOfOlderGateways(const std::vector<cluster::GatewayRecord>& others) {
@@ -160,7 +184,9 @@ class Gateways {
   const GatewayHealth& health_;
   server::Server& server_;
   command::Host& host_;
-  std::string own_host_;  // Where the other gateways reach this one.
+  const std::string service_;
+  uint64_t swept_epoch_ = 1;  // No scripts of earlier epochs are left.
+  std::string own_host_;      // Where the other gateways reach this one.
   std::optional<cluster::GatewayList> list_;
   std::optional<Heartbeat> heartbeat_;
   std::set<uint64_t> older_;  // The log has named these gateways.
@@ -169,6 +195,7 @@ class Gateways {
   // These must be the last members, because their threads use the others.
   std::optional<PeriodicCall> watch_;
   std::optional<PeriodicCall> expiry_watch_;
+  std::optional<PeriodicCall> script_sweep_;
 };
 
 }  // namespace

@@ -134,16 +134,23 @@ struct KeyPage {
   uint64_t next_cursor = 0;       // Where the next page begins; 0 after the last page.
 };
 
-// The state of a key, for WATCH. If two stamps of a key are equal, it was not set in between; on a
-// cluster, a key that was absent both times may have been set and removed.
+// The state of a key, for WATCH. If two stamps of a key are equal, it was not set in between,
+// unless the first one has `absent_at`.
 struct KeyStamp {
   uint64_t number = 0;
   bool exists = false;
   std::shared_ptr<const uint64_t> hold = {};  // Keeps the key watched until the last comparison.
+  uint64_t absent_at = 0;  // If set, only Keyspace::WasAnySet() knows what has happened since.
 
   friend bool operator==(const KeyStamp& a, const KeyStamp& b) {
     return a.number == b.number && a.exists == b.exists;
   }
+};
+
+struct AbsentKey {
+  int database = 0;
+  std::string_view key;
+  uint64_t absent_at = 0;  // From its stamp.
 };
 
 // Why Add() changed nothing.
@@ -154,6 +161,7 @@ using AddOutcome = std::variant<int64_t, AddRefusal>;
 inline constexpr size_t kKeptBytesMax = 1 << 30;  // The program sets one that suits its memory.
 
 class Keyspace;
+class ScriptStore;
 
 // The cache of one collection. Each type of values has its own kind: see Keyspace::CacheOf().
 class CollectionCache {
@@ -279,6 +287,13 @@ class Keyspace {
   virtual absl::StatusOr<KeyPage> List(const ListRequest& request) = 0;
 
   virtual absl::StatusOr<KeyStamp> Stamp(int database, std::string_view key) = 0;
+
+  // Returns true if one of the keys may have been set since it was absent. Call Stamp() for each
+  // of them first.
+  virtual absl::StatusOr<bool> WasAnySet(std::span<const AbsentKey> /*keys*/) { return false; }
+
+  // Returns null in an embedded database, and in a trial run.
+  virtual ScriptStore* script_store() { return nullptr; }
 
   // --- Long commands.
 

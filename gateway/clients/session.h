@@ -140,8 +140,6 @@ struct Session {
   // For cluster mode (command/referrals.h).
   uint64_t membership_version = 0;  // When the client connected.
   std::vector<Referral> referrals;
-  int scan_start_slot = 0;  // The slots with which its last SCAN began.
-  int scan_end_slot = 0;
 
   std::string output;     // Replies that are not sent yet.
   std::string postponed;  // Commands that wait for the next batch, encoded in RESP.

@@ -127,6 +127,27 @@ TEST_CASE("a watched key that another client has changed keeps EXEC from running
   }
 }
 
+TEST_CASE("WATCH notices a key that was created and deleted again", "[cluster]") {
+  SeveralRegions f;
+  const auto other = [&f](const Words& words) {
+    f.Add(2, words);
+    f.Run();
+  };
+  other({"SET", "k", "earlier"});
+  other({"DEL", "k"});
+  f({"WATCH", "k"});
+  const bool is_created = GENERATE(false, true);
+  if (is_created) other({"SET", "k", "1"});
+  other({"DEL", "k"});
+  // These lock the key, which is no change.
+  for (int locks = GENERATE(0, 10); locks > 0; --locks) {
+    other({"EVAL", "redis.call('GET', 'k') redis.call('INCR', 'n')", "0"});
+  }
+  f({"MULTI"});
+  f({"SET", "b", "1"});
+  CHECK(f({"EXEC"}) == (is_created ? "*-1\r\n" : "*1\r\n+OK\r\n"));
+}
+
 TEST_CASE("a string that is too large for a cluster is refused before it is computed",
           "[cluster]") {
   SeveralRegions f;

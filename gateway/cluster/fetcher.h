@@ -45,6 +45,13 @@ class Fetcher {
   virtual absl::StatusOr<std::optional<backend::AddOutcome>> Add(const std::string& key,
                                                                  int64_t delta) = 0;
 
+  // These are those of Keyspace.
+  virtual absl::StatusOr<bool> WasAnySet(std::span<const backend::AbsentKey> /*keys*/) {
+    return false;
+  }
+
+  virtual backend::ScriptStore* script_store() { return nullptr; }
+
   // Waits for a new estimate of the numbers of keys, if one is due.
   virtual void RefreshEstimate() {}
 

@@ -24,6 +24,10 @@ std::string KeyOf(uint64_t id) {
 
 std::string FormatKeyOf(uint64_t id) { return KeyOf(id) + 'f'; }
 
+std::string LayoutKeyOf(const std::string& service) {
+  return SpaceOfGateways() + "layout of " + service;
+}
+
 // Returns nullopt if this program can't read the record.
 std::optional<GatewayRecord> Decode(const client::Row& row) {
   const size_t prefix_bytes = SpaceOfGateways().size();
@@ -37,6 +41,19 @@ std::optional<GatewayRecord> Decode(const client::Row& row) {
 }
 
 }  // namespace
+
+std::string GatewayList::FlushKey() { return SpaceOfGateways() + "flush"; }
+
+uint64_t GatewayList::ShownLayout(const std::string& service) const {
+  const auto found = layouts_.find(LayoutKeyOf(service));
+  return found == layouts_.end() ? 0 : found->second;
+}
+
+absl::Status GatewayList::StoreShownLayout(const std::string& service, uint64_t layout) {
+  client::WriteRequest request{.key = LayoutKeyOf(service), .timeout = kRecordTimeout};
+  PutFixed(request.value, layout);
+  return client_.Write(std::move(request)).status();
+}
 
 absl::Status GatewayList::Renew(mvcc::Timestamp now) {
   const uint64_t now_nanos = clock_.MonotonicNanos();
@@ -70,6 +87,13 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
                                  .rows_max = 2 * kGatewaysMax,
                                  .timeout = kRecordTimeout}));
   const uint64_t now_nanos = clock_.MonotonicNanos();
+  layouts_.clear();
+  for (const client::Row& row : page.rows) {
+    if (row.key == FlushKey()) script_epoch_ = row.value.commit.bits();
+    if (row.key.starts_with(LayoutKeyOf("")) && row.value.bytes.size() == sizeof(uint64_t)) {
+      layouts_[row.key] = LoadFixed<uint64_t>(row.value.bytes.data());
+    }
+  }
   for (auto& [id, known] : known_) known.record.is_there = false;
   for (size_t i = 0; i < page.rows.size(); ++i) {
     std::optional<GatewayRecord> record = Decode(page.rows[i]);

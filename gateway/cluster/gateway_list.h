@@ -7,6 +7,8 @@
 //   record = FF 'm' id -> 1 token address        id: 8 bytes; token: kTokenBytes
 //   format = FF 'm' id 'f' -> version:u8 flags:u8   the newest format of Redis data that it reads
 //   flags  = 1 if it checks the stored users     older gateways neither write nor read this byte
+//   flush  = FF 'm' "flush" -> nothing           its commit timestamp is the epoch of the scripts
+//   layout = FF 'm' "layout of " name -> u64     see command/referrals.h; by --sentinel-name
 //
 // A gateway without a record of its format reads format 3. Such gateways ignore these records.
 //
@@ -60,6 +62,16 @@ class GatewayList {
   // Returns the newest format of Redis data that this gateway and all from the last Meet() read.
   int CommonFormat() const;
 
+  // The epoch of the scripts as of the last Meet(); 1 before the first SCRIPT FLUSH.
+  uint64_t script_epoch() const { return script_epoch_; }
+
+  static std::string FlushKey();
+
+  // Returns the record as of the last Meet(), or 0.
+  uint64_t ShownLayout(const std::string& service) const;
+
+  absl::Status StoreShownLayout(const std::string& service, uint64_t layout);
+
   // Removes this gateway's records.
   void Leave();
 
@@ -76,6 +88,8 @@ class GatewayList {
   const GatewayRecord own_;
   uint64_t renewed_nanos_ = 0;  // 0: never.
   std::map<uint64_t, Known> known_;
+  uint64_t script_epoch_ = 1;
+  std::map<std::string, uint64_t> layouts_;  // By key.
 };
 
 }  // namespace nokv::cluster

@@ -105,6 +105,7 @@ void Transaction::AddMembers() {
 Outcome Transaction::Execute() {
   Outcome outcome = plan_.takes_turn && !TakeStoreTurn() ? Replan::kClientGone : RunAndCommit();
   if (keeps_snapshot_) context_.client.DropSnapshot(data_.snapshot().value());
+  while (scripts_.has_offers()) task_.Suspend();
   const Replan* const replan = std::get_if<Replan>(&outcome);
   if (replan != nullptr && *replan == Replan::kNeedsSnapshot) {
     plan_.members.front().pipeline->NoteNeedOfSnapshot();

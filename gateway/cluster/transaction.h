@@ -16,6 +16,7 @@
 #include "gateway/cluster/outcome.h"
 #include "gateway/cluster/pinned_key.h"
 #include "gateway/cluster/pipeline.h"
+#include "gateway/cluster/shared/stored_scripts.h"
 #include "gateway/cluster/snapshot_data.h"
 #include "gateway/cluster/store_turn.h"
 #include "gateway/cluster/transaction_keyspace.h"
@@ -104,6 +105,9 @@ class Transaction final : private Fetcher {
   absl::StatusOr<std::optional<backend::AddOutcome>> Add(const std::string& key,
                                                          int64_t delta) override;
   void RefreshEstimate() override;
+  absl::StatusOr<bool> WasAnySet(std::span<const backend::AbsentKey> keys) override;
+
+  backend::ScriptStore* script_store() override { return &scripts_; }
 
   uint64_t waited_nanos() const override { return task_.waited_nanos() + dry_run_nanos_; }
 
@@ -117,6 +121,7 @@ class Transaction final : private Fetcher {
   absl::Status refusal_;          // Why there can be no more requests.
   StoreTurn turn_;
   PinnedKey pinned_;
+  StoredScripts scripts_{context_, task_, deadline_, *this};
   bool keeps_snapshot_ = false;
   bool wants_snapshot_ = false;  // See RequireSnapshot().
   bool wants_time_ = false;      // The same for RequireTime().

@@ -247,8 +247,7 @@ void TransactionKeyspace::WantListedAfter(const std::string& key) {
   for (size_t i = 0; i < listed_ahead_ && next != listed_.end(); ++i) data_.Want(*next++);
 }
 
-// Returns the commit timestamp of the key's value, or 0 if the key is absent. So if an absent key
-// is set and deleted again, its stamp is the same as before.
+// Returns the commit timestamp of the key's value. An absent key has none.
 absl::StatusOr<backend::KeyStamp> TransactionKeyspace::Stamp(int database, std::string_view key) {
   if (!backend::KeyFits(key)) return backend::KeyStamp();
   Entry& entry = Enter(StoredKey(database, key));
@@ -259,7 +258,9 @@ absl::StatusOr<backend::KeyStamp> TransactionKeyspace::Stamp(int database, std::
     return backend::KeyStamp{.number = UINT64_MAX, .exists = entry.object.has_value()};
   }
   const std::optional<client::Value>& value = data_.Want(entry.key).value;
-  return backend::KeyStamp{.number = value ? value->commit.bits() : 0, .exists = value.has_value()};
+  if (value) return backend::KeyStamp{.number = value->commit.bits(), .exists = true};
+  RETURN_IF_ERROR(fetcher_.RequireSnapshot());
+  return backend::KeyStamp{.absent_at = data_.snapshot().value().bits()};
 }
 
 }  // namespace nokv::cluster

@@ -104,6 +104,12 @@ class TransactionKeyspace final : public backend::Keyspace {
   absl::StatusOr<backend::KeyPage> List(const backend::ListRequest& request) override;
   absl::StatusOr<backend::KeyStamp> Stamp(int database, std::string_view key) override;
 
+  absl::StatusOr<bool> WasAnySet(std::span<const backend::AbsentKey> keys) override {
+    return fetcher_.WasAnySet(keys);
+  }
+
+  backend::ScriptStore* script_store() override { return fetcher_.script_store(); }
+
   // transaction_records.cc
   absl::StatusOr<backend::Collection> NewCollection(int database, std::string_view key) override;
   absl::Status ReadRecords(std::span<backend::RecordRead> reads) override;

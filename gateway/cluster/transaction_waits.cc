@@ -1,5 +1,6 @@
 // The part of Transaction through which its commands wait for data.
 #include "gateway/cluster/committer.h"
+#include "gateway/cluster/shared/absent_keys.h"
 #include "gateway/cluster/stored_object.h"
 #include "gateway/cluster/transaction.h"
 
@@ -155,6 +156,10 @@ void Transaction::RefreshEstimate() {
   const uint64_t run = batch.CurrentRun();
   context_.estimator.Refresh(context_.client, task_, context_.options.patience);
   batch.ContinueRun(run);
+}
+
+absl::StatusOr<bool> Transaction::WasAnySet(std::span<const backend::AbsentKey> keys) {
+  return HaveNewVersions(context_.client, task_, deadline_, *this, keys);
 }
 
 void Transaction::Pause(void (Task::*pause)()) {

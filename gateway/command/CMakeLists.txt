@@ -25,7 +25,7 @@ nokv_library(gateway_command
     lists/list_family.cc
     pubsub/pubsub_commands.cc pubsub/pubsub_family.cc
     scripts/function_commands.cc scripts/function_store.cc scripts/script_calls.cc
-    scripts/script_commands.cc scripts/script_family.cc
+    scripts/script_commands.cc scripts/script_family.cc scripts/shared_scripts.cc
     sets/set_algebra_commands.cc sets/set_family.cc sets/set_type_commands.cc
     sorted_sets/sorted_set_algebra_commands.cc sorted_sets/sorted_set_blocking_commands.cc
     sorted_sets/sorted_set_commands.cc sorted_sets/sorted_set_family.cc

@@ -159,6 +159,12 @@ class RecordingKeyspace final : public backend::Keyspace {
     return keyspace_.Stamp(database, key);
   }
 
+  absl::StatusOr<bool> WasAnySet(std::span<const backend::AbsentKey> keys) override {
+    return keyspace_.WasAnySet(keys);
+  }
+
+  backend::ScriptStore* script_store() override { return keyspace_.script_store(); }
+
   std::string_view Keep(std::string_view bytes) override { return keyspace_.Keep(bytes); }
 
   std::shared_ptr<const std::string> Adopt(std::string value) override {

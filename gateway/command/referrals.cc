@@ -2,6 +2,7 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "gateway/command/host.h"
+#include "gateway/script/sha1.h"
 #include "lib/net/socket/address.h"
 
 #include <algorithm>
@@ -43,6 +44,15 @@ SlotRange SpanOfSlots(SlotRange a, SlotRange b) {
   return {.start = std::min(a.start, b.start), .end = std::max(a.end, b.end)};
 }
 
+// The result is stored, and is sent as a positive integer.
+uint64_t LayoutOf(const GatewayMembership& membership) {
+  std::string addresses;
+  for (const Shard& shard : membership.shards()) {
+    addresses += fmt::format("{} {} ", shard.gateway.host, shard.gateway.port);
+  }
+  return std::stoull("1" + script::Sha1Hex(addresses).substr(0, 15), nullptr, 16);
+}
+
 }  // namespace
 
 std::string HostFor(const Call& call, const GatewayCard& gateway) {
@@ -62,7 +72,7 @@ std::string RedirectionOf(Call& call, const Command& command) {
   return fmt::format("MOVED {} {}:{}", slot, HostFor(call, shard.gateway), shard.gateway.port);
 }
 
-SlotRange SlotsToList(const Call& call) {
+SlotRange SlotsToCount(const Call& call) {
   SlotRange slots = call.host.membership.OwnSlots();
   for (const Shard& shard : call.host.membership.shards()) {
     const Referral* const referral = FindReferral(call.session, shard);
@@ -74,14 +84,12 @@ SlotRange SlotsToList(const Call& call) {
   return slots;
 }
 
-SlotRange SlotsToScan(Call& call, uint64_t cursor) {
-  Session& session = call.session;
-  const SlotRange slots = SlotsToList(call);
-  if (cursor == 0) {
-    session.scan_start_slot = slots.start;
-    session.scan_end_slot = slots.end;
-  }
-  return SpanOfSlots(slots, {.start = session.scan_start_slot, .end = session.scan_end_slot});
+void NoteLayoutIsShown(Host& host) { host.peers.NoteShownLayout(LayoutOf(host.membership)); }
+
+SlotRange SlotsToList(const Host& host) {
+  const SlotRange own = host.membership.OwnSlots();
+  const bool is_known_to_all = host.peers.shown_layout == LayoutOf(host.membership);
+  return is_known_to_all && own != SlotRange() ? own : SlotRange{0, backend::kSlots};
 }
 
 }  // namespace nokv::command

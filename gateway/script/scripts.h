@@ -25,6 +25,8 @@ struct Script {
   bool is_read_only = false;  // The header has the flag no-writes.
   bool allows_oom = false;    // It has the flag allow-oom.
   bool is_kept = false;       // By Scripts::Keep().
+  // For the caller: until when it need not store the script for other gateways.
+  mutable uint64_t shared_until_ms = 0;
 };
 
 // True if the header of the source has the flag no-writes.

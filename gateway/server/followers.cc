@@ -45,7 +45,8 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   followers_.push_back(client);
   host_.statistics.followers.Add();
   host_.messages.subscriptions.SetIsFollower(connection.session().gateway_id, true);
-  host_.peers.has_followers = true;
+  host_.peers.followers.insert(connection.session().gateway_id);
+  told_versions_.reset();
   host_.messages.subscriptions.set_notes_changes(true);
   std::string& output = connection.session().output;
   PutNumber("events", WantedClasses(), &output);
@@ -65,8 +66,8 @@ void Server::RemoveFollower(uint64_t client) {
         return connections_.at(other)->session().gateway_id == gateway;
       });
   host_.messages.subscriptions.SetIsFollower(gateway, is_follower);
-  host_.peers.has_followers = !followers_.empty();
-  host_.messages.subscriptions.set_notes_changes(host_.peers.has_followers);
+  if (!is_follower) host_.peers.followers.erase(gateway);
+  host_.messages.subscriptions.set_notes_changes(!followers_.empty());
 }
 
 uint32_t Server::WantedClasses() const {
@@ -94,6 +95,7 @@ bool Server::HaveEnded(uint64_t before_nanos) const {
 void Server::TellFollowers() {
   const bool notes = NotesChangesForPeers();
   if (followers_.empty()) return;
+  TellVersions();
   std::string news;
   const uint32_t wanted = WantedClasses();
   if (std::exchange(told_event_classes_, wanted) != wanted) PutNumber("events", wanted, &news);
@@ -101,6 +103,21 @@ void Server::TellFollowers() {
   for (const command::Subscriptions::Name& name : host_.messages.subscriptions.TakeChanges()) {
     PutSubscribers(host_.messages.subscriptions, name, &news);
   }
+  SendToFollowers(news);
+}
+
+void Server::TellVersions() {
+  if (followers_.empty()) return;
+  const uint64_t users = host_.access.knows_users() ? host_.access.user_set->version() : 0;
+  const std::array numbers = {users, host_.peers.script_epoch.load(),
+                              host_.peers.shown_layout.load()};
+  if (std::exchange(told_versions_, numbers) == numbers) return;
+  std::string news;
+  resp::Writer writer(&news, resp::Protocol::kResp2);
+  writer.Array(2 + numbers.size());
+  writer.Bulk("versions");
+  writer.Bulk(host_.membership.own().service);
+  for (const uint64_t number : numbers) writer.BulkInteger(static_cast<int64_t>(number));
   SendToFollowers(news);
 }
 

@@ -39,6 +39,17 @@ void AddCleared(command::Host& host) {
       {.kind = command::Topic::kNoKeys, .channel = {}, .payload = {}, .is_from_peer = true});
 }
 
+void NoteVersions(command::Host& host, uint64_t peer, std::span<const std::string_view> words) {
+  const auto number = [words](size_t i) {
+    return static_cast<uint64_t>(resp::ParseInteger(words[i]).value_or(0));
+  };
+  command::PeerState& peers = host.peers;
+  peers.versions[peer] = {.users = number(2), .script_epoch = number(3)};
+  peers.newest_users = std::max(peers.newest_users, number(2));
+  peers.NoteScriptEpoch(number(3));
+  if (words[1] == host.membership.own().service) peers.NoteShownLayout(number(4));
+}
+
 }  // namespace
 
 // Until the first Set(), there may be gateways that this one doesn't know, so it may miss changes.
@@ -85,6 +96,7 @@ void PeerLinks::TakePeers() {
     const auto known = links_.find(peer.id);
     const bool is_new = known == links_.end();
     if (is_new && peer.is_registered) {
+      host_.peers.versions[peer.id] = {};
       links_[peer.id].peer = std::move(peer);
     } else if (!is_new) {
       known->second.peer.is_registered = peer.is_registered;
@@ -96,7 +108,10 @@ void PeerLinks::TakePeers() {
     // A gateway that has lost PD isn't listed, but may still serve clients.
     const bool is_wanted =
         (is_listed && link->second.peer.is_registered) || link->second.is_connected;
-    if (!is_wanted) Close(link->second, "");
+    if (!is_wanted) {
+      Close(link->second, "");
+      host_.peers.versions.erase(link->first);
+    }
     link = is_wanted ? std::next(link) : links_.erase(link);
   }
   CheckNotes();
@@ -266,6 +281,7 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
     return;
   }
   if (words.size() == 1 && words[0] == "cleared") return AddCleared(host_);
+  if (words.size() >= 5 && words[0] == "versions") return NoteVersions(host_, link.peer.id, words);
   if (std::optional<command::GatewayCard> card = DecodeCard(words)) {
     return host_.membership.NoteCard(link.peer.id, *std::move(card));
   }

@@ -9,6 +9,7 @@
 //   changed KEY                                          a key has changed (clients/tracking.h)
 //   cleared                                              any key may have changed, e.g. by FLUSHDB
 //   gateway ...                                          its card (announcer.h)
+//   versions NAME USERS EPOCH LAYOUT                     its --sentinel-name, and see peer_state.h
 // Other arrays are ignored, so that newer gateways can send more.
 //
 // If the process connects with TLS, both gateways show a node's certificate. Links go to IP

@@ -157,6 +157,7 @@ absl::Status Server::ServeOnce() {
   if (!transfers_.empty()) FinishTransfers();
   exports_.Advance();
   user_work_.Advance();
+  TellVersions();
   if (options_.needs_password_for_others) JudgeOutsiders();
   if (host_.config.idle_timeout_ms != 0) KillIdleClients();
   if (!host_.clients.killed.empty()) DropKilledClients();

@@ -40,6 +40,7 @@
 #include "gateway/server/wakeups.h"
 #include "lib/net/socket/socket.h"
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <list>
@@ -161,6 +162,7 @@ class Server {
   void AddFollower(uint64_t client, Connection& connection);
   void RemoveFollower(uint64_t client);
   void TellFollowers();
+  void TellVersions();
   void Announce();
   void SendToFollowers(std::string_view news);
   uint32_t WantedClasses() const;
@@ -212,6 +214,7 @@ class Server {
   Announcer announcer_;
   bool has_peer_events_ = false;
   std::vector<uint64_t> followers_;
+  std::optional<std::array<uint64_t, 3>> told_versions_;
   RecentChanges recent_changes_;
   std::set<std::pair<uint64_t, std::string>> read_expiries_;  // When tracked keys expire.
   uint64_t peers_track_since_nanos_ = 0;                      // 0: no other gateway tracks keys.

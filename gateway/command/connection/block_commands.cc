@@ -17,11 +17,13 @@ namespace {
 constexpr size_t kWatchBytes = 192;  // The memory for a watched key, without its name.
 
 absl::StatusOr<bool> HasWatchedKeyChanged(Call& call) {
+  std::vector<backend::AbsentKey> absent;
   for (const auto& [place, stamp] : call.executed->watched) {
     ASSIGN_OR_RETURN(const backend::KeyStamp now, call.keyspace.Stamp(place.first, place.second));
     if (now != *stamp) return true;
+    if (stamp->absent_at != 0) absent.push_back({place.first, place.second, stamp->absent_at});
   }
-  return false;
+  return call.keyspace.WasAnySet(absent);
 }
 
 absl::Status RunQueued(Call& call) {

@@ -88,6 +88,7 @@ absl::Status ClusterMyId(Call& call) {
 
 absl::Status ClusterNodes(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
+  NoteLayoutIsShown(call.host);
   const GatewayMembership& membership = call.host.membership;
   std::string text;
   for (const Shard& shard : membership.shards()) {
@@ -104,6 +105,7 @@ absl::Status ClusterNodes(Call& call) {
 
 absl::Status ClusterShards(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
+  NoteLayoutIsShown(call.host);
   resp::Writer& reply = call.reply;
   reply.Array(call.host.membership.shards().size());
   for (const Shard& shard : call.host.membership.shards()) {
@@ -121,6 +123,7 @@ absl::Status ClusterShards(Call& call) {
 
 absl::Status ClusterSlots(Call& call) {
   if (!CheckClusterMode(call)) return absl::OkStatus();
+  NoteLayoutIsShown(call.host);
   resp::Writer& reply = call.reply;
   reply.Array(call.host.membership.shards().size());
   for (const Shard& shard : call.host.membership.shards()) {

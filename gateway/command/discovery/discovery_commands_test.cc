@@ -103,6 +103,7 @@ TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[comm
     client.host.membership.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
     own = "foo";
   }
+  client({"CLUSTER", "SLOTS"});
   CHECK(client({"DBSIZE"}) == ":1\r\n");
   CHECK(client({"KEYS", "*"}) == "*1\r\n$3\r\n" + own + "\r\n");
   for (const std::string_view count : {"1", "10"}) {
@@ -122,7 +123,27 @@ TEST_CASE("an older connection gets the keys of a new gateway until MOVED names 
   CHECK(client({"GET", "a"}) == kNil);  // Another slot of b:2.
   CHECK(client({"DBSIZE"}) == ":1\r\n");
   CHECK_THAT(client({"SCAN", "1"}), Catch::Contains("foo"));
+  client({"CLUSTER", "SLOTS"});
   CHECK_THAT(client({"SCAN", "0"}), !Catch::Contains("foo"));
+}
+
+TEST_CASE("a gateway lists all keys if a client may have other slots", "[command]") {
+  Client client;
+  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
+  AddSecondGateway(client);
+  client({"CLUSTER", GENERATE(as<std::string>(), "SLOTS", "NODES", "SHARDS")});
+  CHECK(client({"KEYS", "*"}).starts_with("*1"));
+  GatewayMembership& membership = client.host.membership;
+  SECTION("a gateway has joined") {
+    membership.NoteList({2, 3});
+    membership.NoteCard(3, {.id = "C", .host = "c", .port = 3, .is_in_cluster_mode = true});
+  }
+  SECTION("this one leaves") { membership.Leave(); }
+  SECTION("another one has shown other slots") { client.host.peers.NoteShownLayout(99); }
+  client.session.membership_version = membership.version();
+  CHECK(client({"KEYS", "*"}).starts_with("*2"));
+  client({"CLUSTER", "SLOTS"});
+  CHECK_THAT(client({"SCAN", "0"}), Catch::Contains("foo") && Catch::Contains("bar"));
 }
 
 TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run them", "[command]") {

@@ -25,6 +25,11 @@ struct ScriptState {
   uint64_t end_nanos = UINT64_MAX;  // Monotonic time at which running scripts are stopped.
   size_t bytes_max = 256 << 20;     // Memory of one script. Set it before the first runs.
 
+  // For shared_scripts.h.
+  uint64_t epoch = 0;        // The one that `scripts` belong to.
+  uint64_t offers_day = 0;   // Counted by Host::now_ms().
+  size_t offered_bytes = 0;  // On that day.
+
   // Writes what scripts log.
   std::function<void(const std::string& line)> log = [](const std::string&) {};
 };

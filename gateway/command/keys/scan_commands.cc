@@ -1,7 +1,7 @@
 // SCAN, KEYS, DBSIZE, RANDOMKEY.
 //
 // Clients of Redis Cluster send the first three to each gateway, and combine the replies. So in
-// cluster mode these commands see only some slots (SlotsToList()).
+// cluster mode these commands may see only some slots (referrals.h).
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/command/arguments.h"
@@ -24,7 +24,7 @@ constexpr SlotRange kAllSlots = {.start = 0, .end = backend::kSlots};
 constexpr size_t kCountedKeysPerPage = 16'000;
 
 SlotRange ListedSlots(const Call& call) {
-  return call.host.is_in_cluster_mode() ? SlotsToList(call) : kAllSlots;
+  return call.host.is_in_cluster_mode() ? SlotsToList(call.host) : kAllSlots;
 }
 
 // As Keyspace::List(), but only for the keys in these slots.
@@ -57,7 +57,7 @@ absl::Status Scan(Call& call) {
   if (!cursor) return absl::OkStatus();
   const std::optional<ScanOptions> options = ReadScanOptions(call, 2);
   if (!options) return absl::OkStatus();
-  const SlotRange slots = call.host.is_in_cluster_mode() ? SlotsToScan(call, *cursor) : kAllSlots;
+  const SlotRange slots = ListedSlots(call);
   ASSIGN_OR_RETURN(backend::KeyPage page, ListIn(call, slots,
                                                  {.database = call.database,
                                                   .cursor = *cursor,
@@ -92,7 +92,7 @@ absl::Status Keys(Call& call) {
 }
 
 absl::Status DbSize(Call& call) {
-  const SlotRange slots = ListedSlots(call);
+  const SlotRange slots = call.host.is_in_cluster_mode() ? SlotsToCount(call) : kAllSlots;
   uint64_t keys = 0;
   if (slots == kAllSlots) {
     ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Count(call.database));

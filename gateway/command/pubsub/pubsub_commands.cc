@@ -91,7 +91,7 @@ absl::Status Publish(Call& call, Topic kind) {
   const std::string_view channel = call.arguments[1];
   const size_t receivers = call.host.messages.subscriptions.CountReceivers(kind, channel);
   // Send the message anyway if there are other gateways: a client there may have just subscribed.
-  if (receivers > 0 || call.host.peers.has_followers) {
+  if (receivers > 0 || !call.host.peers.followers.empty()) {
     call.host.messages.outbox.Add(kind, channel, call.arguments[2]);
   }
   call.reply.Integer(static_cast<int64_t>(receivers));

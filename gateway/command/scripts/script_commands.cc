@@ -4,6 +4,7 @@
 #include "gateway/command/host.h"
 #include "gateway/command/scripts/function_store.h"
 #include "gateway/command/scripts/script_calls.h"
+#include "gateway/command/scripts/shared_scripts.h"
 #include "gateway/script/scripts.h"
 
 #include <optional>
@@ -20,14 +21,6 @@ struct EvalKind {
   bool is_read_only = false;
 };
 
-script::Scripts& ScriptsOf(Host& host) {
-  if (host.scripting.scripts == nullptr) {
-    host.scripting.scripts =
-        std::make_shared<script::Scripts>(host.clock, host.scripting.bytes_max);
-  }
-  return *host.scripting.scripts;
-}
-
 // Reads the number of keys from argument 2. Returns nothing after replying with an error.
 std::optional<size_t> ReadKeyCount(Call& call, std::string_view error = kNotAnInteger) {
   const std::optional<int64_t> count = ReadInteger(call, call.arguments[2], error);
@@ -42,36 +35,21 @@ std::optional<size_t> ReadKeyCount(Call& call, std::string_view error = kNotAnIn
   return std::nullopt;
 }
 
-// Returns null after replying with an error if the source can't be compiled or kept. Without
-// `is_kept`, the script may be forgotten later.
-const script::Script* LoadScript(Call& call, std::string_view source, bool is_kept) {
-  script::Scripts& scripts = ScriptsOf(call.host);
-  const absl::StatusOr<const script::Script*> loaded = call.keyspace.is_dry_run()
-                                                           ? scripts.LoadForDryRun(source)
-                                                       : is_kept ? scripts.Keep(source)
-                                                                 : scripts.Load(source);
-  if (loaded.ok()) return *loaded;
-  const std::string_view code = absl::IsResourceExhausted(loaded.status()) ? "OOM NoKV:" : "ERR";
-  call.reply.Error(fmt::format("{} {}", code, StdView(loaded.status().message())));
-  return nullptr;
-}
-
 // Returns null after replying with an error.
-const script::Script* FindScript(Call& call, const EvalKind& kind) {
-  const std::string_view text = call.arguments[1];
-  if (!kind.is_by_sha) return LoadScript(call, text, /*is_kept=*/false);
-  script::Scripts& scripts = ScriptsOf(call.host);
-  const script::Script* const found =
-      call.keyspace.is_dry_run() ? scripts.FindForDryRun(text) : scripts.Find(text);
-  if (found == nullptr) call.reply.Error(kUnknownScript);
-  return found;
+absl::StatusOr<const script::Script*> ScriptToRun(Call& call, const EvalKind& kind) {
+  if (!kind.is_by_sha) return LoadScript(call, call.arguments[1]);
+  absl::StatusOr<const script::Script*> found = FindScript(call, call.arguments[1]);
+  // EVAL works even while the stored scripts are unavailable.
+  if (found.ok() ? *found != nullptr : !absl::IsUnavailable(found.status())) return found;
+  call.reply.Error(kUnknownScript);
+  return nullptr;
 }
 
 absl::Status RunScript(Call& call, const EvalKind& kind) {
   const ScriptDeadline deadline(call);
   const std::optional<size_t> keys = ReadKeyCount(call);
   if (!keys) return absl::OkStatus();
-  const script::Script* const script = FindScript(call, kind);
+  ASSIGN_OR_RETURN(const script::Script* const script, ScriptToRun(call, kind));
   if (script == nullptr) return absl::OkStatus();
   if (kind.is_read_only && script->has_header && !script->is_read_only) {
     call.reply.Error(kMayWriteError);
@@ -80,15 +58,15 @@ absl::Status RunScript(Call& call, const EvalKind& kind) {
   if (!MayRunScript(call, deadline)) return absl::OkStatus();
   ScriptCalls calls(call, kind.is_read_only || script->is_read_only);
   if (script->has_header && !calls.Admit(script->allows_oom)) return absl::OkStatus();
-  return ScriptsOf(call.host).Run({.function = script->function,
-                                   .name = script->sha,
-                                   .keys = call.arguments.subspan(3, *keys),
-                                   .arguments = call.arguments.subspan(3 + *keys),
-                                   .seed = call.random,
-                                   .end_nanos = deadline.end_nanos(),
-                                   .fails_when_late = call.host.backend.has_other_writers(),
-                                   .commands = calls},
-                                  call.reply);
+  return call.host.scripting.scripts->Run({.function = script->function,
+                                           .name = script->sha,
+                                           .keys = call.arguments.subspan(3, *keys),
+                                           .arguments = call.arguments.subspan(3 + *keys),
+                                           .seed = call.random,
+                                           .end_nanos = deadline.end_nanos(),
+                                           .fails_when_late = call.host.backend.has_other_writers(),
+                                           .commands = calls},
+                                          call.reply);
 }
 
 absl::Status CallFunction(Call& call, const EvalKind& kind) {
@@ -152,7 +130,8 @@ absl::Status ScriptExists(Call& call) {
   const auto hashes = call.arguments.subspan(2);
   call.reply.Array(hashes.size());
   for (const std::string_view sha : hashes) {
-    call.reply.Integer(ScriptsOf(call.host).Find(sha) != nullptr ? 1 : 0);
+    ASSIGN_OR_RETURN(const script::Script* const script, FindScript(call, sha));
+    call.reply.Integer(script != nullptr ? 1 : 0);
   }
   return absl::OkStatus();
 }
@@ -162,7 +141,7 @@ absl::Status ScriptFlush(Call& call) {
   const bool is_right = modes.empty() || (modes.size() == 1 &&
                                           (IsWord(modes[0], "sync") || IsWord(modes[0], "async")));
   if (is_right) {
-    if (!call.keyspace.is_dry_run()) ScriptsOf(call.host).Clear();
+    RETURN_IF_ERROR(FlushScripts(call));
     call.reply.Ok();
   } else {
     call.reply.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
@@ -176,10 +155,6 @@ absl::Status ScriptKill(Call& call) {
   return absl::OkStatus();
 }
 
-absl::Status ScriptLoad(Call& call) {
-  const script::Script* const script = LoadScript(call, call.arguments[2], /*is_kept=*/true);
-  if (script != nullptr) call.reply.Bulk(script->sha);
-  return absl::OkStatus();
-}
+absl::Status ScriptLoad(Call& call) { return KeepScript(call, call.arguments[2]); }
 
 }  // namespace nokv::command

@@ -50,6 +50,11 @@ class UserWork::Inbox {
     wake_();
   }
 
+  void Wake() {
+    const MutexLock lock(mutex_);
+    if (!is_closed_) wake_();
+  }
+
   Jobs Take() {
     const MutexLock lock(mutex_);
     return std::exchange(done_, {});
@@ -155,15 +160,44 @@ void UserWork::Advance() {
   // Jobs are taken before the users, so a change is in force when its client gets the reply.
   const Inbox::Jobs done = running_jobs_ == 0 ? Inbox::Jobs() : inbox_->Take();
   if (directory_->generation() != generation_) TakeUsers();
+  if (host_.peers.newest_users > heard_version_) ReadNewerUsers();
   for (const auto& [client, job] : done) {
-    job->is_done = true;
-    --running_jobs_;
-    if (!job->checks_password()) --running_changes_;
-    const auto found = host_.clients.sessions.find(client);
-    if (found == host_.clients.sessions.end() || found->second->user_job != job) continue;
-    host_.clients.waiters.Interrupt(client, command::WaitEnd::kNone);
+    if (job->edit && job->status.ok() && host_.access.knows_users()) {
+      spreading_.push_back({.client = client,
+                            .job = job,
+                            .version = host_.access.user_set->version(),
+                            .end_ms = host_.now_ms() + command::kPeersWaitMs});
+    } else {
+      Finish(client, job);
+    }
+  }
+  for (; !spreading_.empty(); spreading_.pop_front()) {
+    const Spreading& first = spreading_.front();
+    if (!host_.peers.AllHave({.users = first.version}) && host_.now_ms() < first.end_ms) break;
+    Finish(first.client, first.job);
   }
   if (!host_.access.held.empty()) ReleaseHeld();
+}
+
+void UserWork::Finish(uint64_t client, const std::shared_ptr<command::UserJob>& job) {
+  job->is_done = true;
+  --running_jobs_;
+  if (!job->checks_password()) --running_changes_;
+  const auto found = host_.clients.sessions.find(client);
+  if (found == host_.clients.sessions.end() || found->second->user_job != job) return;
+  host_.clients.waiters.Interrupt(client, command::WaitEnd::kNone);
+}
+
+// After a failure, the process's regular poll brings the users.
+void UserWork::ReadNewerUsers() {
+  heard_version_ = host_.peers.newest_users;
+  if (host_.access.knows_users() && host_.access.user_set->version() >= heard_version_) return;
+  if (is_read_queued_.exchange(true)) return;
+  if (changer_ == nullptr) changer_ = NewThreadPool(1);
+  changer_->Submit(Priority::kHigh, [this] {
+    is_read_queued_ = false;
+    if (!inbox_->is_closed() && store_->Read().ok()) inbox_->Wake();
+  });
 }
 
 void UserWork::TakeUsers() {

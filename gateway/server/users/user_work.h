@@ -4,6 +4,9 @@
 // Passwords are checked by users::PasswordVerifier. Changes and long lists of users run one at a
 // time on a thread of this class, which the first of them starts.
 //
+// The reply to a change waits until the other gateways have it too. They read the users from PD
+// as soon as a gateway names a newer version.
+//
 // Thread-safety: none; the event loop's thread owns it.
 #pragma once
 
@@ -11,8 +14,10 @@
 #include "gateway/command/host.h"
 #include "gateway/server/options.h"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -52,8 +57,18 @@ class UserWork {
   class Inbox;
   struct OwnParts;
 
+  // A change that waits for the other gateways.
+  struct Spreading {
+    uint64_t client = 0;
+    std::shared_ptr<command::UserJob> job;
+    uint64_t version = 0;
+    uint64_t end_ms = 0;
+  };
+
   void Start(uint64_t client, const std::shared_ptr<command::UserJob>& job);
   void StartChange(uint64_t client, const std::shared_ptr<command::UserJob>& job);
+  void Finish(uint64_t client, const std::shared_ptr<command::UserJob>& job);
+  void ReadNewerUsers();
   void TakeUsers();
   void ReleaseHeld();
 
@@ -67,6 +82,9 @@ class UserWork {
   uint64_t generation_ = 0;
   size_t running_jobs_ = 0;
   size_t running_changes_ = 0;
+  std::deque<Spreading> spreading_;  // They count as running.
+  uint64_t heard_version_ = 0;       // PeerState::newest_users at the last ReadNewerUsers().
+  std::atomic<bool> is_read_queued_ = false;
   std::unique_ptr<Executor> changer_;
 };
 

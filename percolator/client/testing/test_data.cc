@@ -4,6 +4,7 @@
 #include "percolator/mvcc/check_reads.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
+#include "percolator/mvcc/history.h"
 #include "percolator/mvcc/lock_tag.h"
 #include "percolator/mvcc/one_phase.h"
 #include "percolator/mvcc/prewrite.h"
@@ -77,6 +78,19 @@ void Fill(std::string key, mvcc::Found found, kv::v1::KeyValue* pair) {
   pair->set_value(std::move(found.value));
   pair->set_commit_ts(found.commit.bits());
   pair->set_expiry_ms(found.expiry_ms);
+}
+
+void ShowVersions(const mvcc::Snapshot& store, const kv::v1::InspectKeyRequest& request,
+                  kv::v1::KeyHistory& history) {
+  const mvcc::History found =
+      Unwrap(mvcc::ReadHistory(store, {.key = request.key(), .versions_max = request.limit()}));
+  history.set_has_more(found.has_more);
+  for (const mvcc::PastVersion& past : found.versions) {
+    kv::v1::KeyVersion& version = *history.add_versions();
+    version.set_commit_ts(past.commit.bits());
+    if (past.kind == mvcc::WriteKind::kPut) version.set_kind(kv::v1::VERSION_KIND_PUT);
+    if (past.kind == mvcc::WriteKind::kDelete) version.set_kind(kv::v1::VERSION_KIND_DELETE);
+  }
 }
 
 }  // namespace
@@ -161,9 +175,10 @@ kv::v1::CommandResult TestData::Serve(const kv::v1::Command& command, const Scen
     case Command::kEndTurns:
       result.mutable_end_turns()->mutable_done();
       break;
-    case Command::kInspectKey: {  // Only the lock is shown.
+    case Command::kInspectKey: {  // Values are not shown.
       const std::string& key = command.inspect_key().key();
       kv::v1::KeyHistory& history = *result.mutable_inspect_key()->mutable_history();
+      ShowVersions(store, command.inspect_key(), history);
       if (const auto lock = Unwrap(mvcc::GetLock(store, key))) {
         *history.mutable_lock() = ErrorOf(mvcc::Blocked{.key = key, .lock = *lock}).locked();
       }
