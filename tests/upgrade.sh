@@ -6,7 +6,7 @@ usage="usage: tests/upgrade.sh FOLDER_OF_NEW_PROGRAMS [unittest arguments for th
 NOKV_UPGRADE_FROM=COMMIT chooses one of the older commits."
 old_commit=a86d210  # The first whose clusters can be upgraded.
 later_commit=a9b168c  # It supports cluster version 3. Its gateway reads up to format 3 of Redis data.
-last_commit=27f36559  # It supports cluster version 4.
+last_commit=27f36559  # It supports cluster version 4. Its gateway reads up to format 4.
 
 (($# > 0)) || { echo "$usage" >&2; exit 2; }
 programs=$(realpath "$1")
@@ -47,11 +47,12 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
     "$later_commit")
       build "$from" --target nokv nokv-config nokv-redis
       python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 3 "$@"
-      python3 tests/integration/run gateway_upgrade_test "$programs" "$old"
+      python3 tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat3
       ;;
     "$last_commit")
       build "$from" --target nokv nokv-config nokv-redis
       python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
+      python3 tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat4 EmbeddedFormat4
       python3 tests/integration/run backup_upgrade_test "$programs" "$old"
       python3 tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
       ;;

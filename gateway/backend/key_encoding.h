@@ -7,6 +7,7 @@
 //   owner    = FF 'o' collection                    -> the key of the object that owns the records
 //   gateway  = FF 'm' id ['f']                      -> gateway/cluster/gateway_list.h
 //   due      = FF 'd' expiry_ms:u64 object key       -> gateway/cluster/expired_keys.h
+//   script   = FF 'd' FF epoch:u64 ...              -> gateway/cluster/shared/stored_scripts.h
 //   counts   = FF 'c' database                      -> keys:u64 expiring:u64, little-endian
 //   format   = FF 'f'                               -> format_record.h
 //   checking = FF 'u'                               -> lib/auth/users/user_store.h

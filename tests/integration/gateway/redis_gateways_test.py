@@ -1,0 +1,112 @@
+"""Several gateways behave as one server, also while they come and go.
+
+Usage: run redis_gateways_test PROGRAMS [unittest arguments]
+"""
+
+import hashlib
+
+from harness import cluster_case
+from harness.cluster_processes import ask
+from harness.redis_server import Raw, bulk
+from redis_comparison import elements
+from redis_gateways import Gateways
+
+OK = b"+OK\r\n"
+KEYS = [b"key-%d" % i for i in range(100)]
+
+
+def run_by_sha(port, text):
+    return ask(port, "EVALSHA", hashlib.sha1(text.encode()).hexdigest(), 0)
+
+
+def scan(port):
+    """Yields the keys. Each page has a new connection."""
+    cursor = None
+    while cursor != 0:
+        number, keys = elements(ask(port, "SCAN", cursor or 0, "MATCH", "key-*"))
+        cursor = int(number.split()[1])
+        yield from elements(keys)
+
+
+class OneServer(cluster_case.Case):
+    poll_seconds = 0.02
+
+    def start(self, *flags):
+        self.cluster.gateway.command += ["--timeout", "30s", *flags]  # The machine may be slow.
+        self.cluster.start()
+        self.gateways = Gateways(self, count=2, flags=flags)
+        return list(self.gateways.daemons)
+
+    def connect(self, port):
+        client = Raw(port)
+        self.addCleanup(client.close)
+        return client
+
+    def check_user(self, changer, other):
+        client = self.connect(other)
+        self.assertEqual(ask(changer, "ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all"), OK)
+        self.assertEqual(client.ask("AUTH", "ann", "secret"), OK)
+        self.assertEqual(ask(changer, "ACL", "SETUSER", "ann", "-get"), OK)
+        self.assertRegex(client.ask("GET", "a"), b"^-NOPERM")
+        self.assertEqual(ask(changer, "ACL", "DELUSER", "ann"), b":1\r\n")
+        self.assertRegex(ask(other, "AUTH", "ann", "secret"), b"^-WRONGPASS")
+        self.assertEqual(client.rest(), b"")
+
+    def check_watch(self, port, other):
+        watcher, writer = self.connect(port), self.connect(other)
+        for steps in ("SET k 1,DEL k", "MULTI,SET k 1,DEL k,EXEC", "RPUSH k 1,LPOP k", "SET k 1 PX 1",
+                      "SET k 1,FLUSHALL", "SET k 1,RENAME k l", "DEL k"):
+            self.assertEqual(watcher.ask("WATCH", *KEYS, "k"), OK)
+            for step in steps.split(","):
+                writer.ask(*step.split())
+            self.wait_for("the key is gone", lambda: writer.ask("EXISTS", "k") == b":0\r\n")
+            watcher.ask("MULTI")
+            self.assertEqual(watcher.ask("EXEC"), b"*0\r\n" if steps == "DEL k" else b"*-1\r\n", steps)
+
+    def test_scripts_users_and_watched_keys(self):
+        first, second = self.start()
+        ask(first, "SCRIPT", "LOAD", "return 0")
+        self.assertEqual(run_by_sha(second, "return 0"), b":0\r\n")
+        self.assertEqual(ask(first, "SCRIPT", "FLUSH"), OK)
+        self.assertRegex(run_by_sha(second, "return 0"), b"^-NOSCRIPT")
+        self.check_user(first, second)
+        self.check_watch(first, second)
+
+        ask(second, "SCRIPT", "LOAD", "return 1")
+        ask(second, "EVAL", "return 2", 0)
+        self.gateways.daemons[second].stop()
+        third = self.gateways.add()
+        self.assertEqual([run_by_sha(third, f"return {n}")[:2] for n in range(3)], [b"-N", b":1", b":2"])
+        self.check_user(third, first)
+
+    def test_a_client_with_old_slots_finds_all_keys(self):
+        known = self.start("--cluster-mode")
+        wanted = sorted(map(bulk, KEYS))
+
+        def listed():
+            return sorted(key for port in known for key in elements(ask(port, "KEYS", "key-*")))
+
+        self.assertEqual(ask(known[0], "MSET", *(word for key in KEYS for word in (key, 1))), OK)
+        scans = [scan(port) for port in known]
+        ask(known[0], "CLUSTER", "SLOTS")
+        found = {next(each) for each in scans}
+        third = self.gateways.add()
+        self.gateways.wait_until_linked()
+        self.assertEqual(found.union(*scans), set(wanted))
+        self.assertEqual(set(listed()), set(wanted))
+
+        for daemon in self.gateways.daemons.values():
+            daemon.stop()
+        for daemon in self.gateways.daemons.values():
+            daemon.start()
+        self.gateways.wait_until_linked()
+        ask(third, "CLUSTER", "SLOTS")  # Another client.
+        self.assertEqual(set(listed()), set(wanted))
+        self.assertEqual(sum(int(ask(port, "DBSIZE")[1:]) for port in self.gateways.daemons),
+                         len(elements(ask(third, "KEYS", "*"))))
+        self.assertEqual(ask(known[0], "FLUSHALL"), OK)
+        self.assertEqual(ask(third, "KEYS", "*"), b"*0\r\n")
+
+
+if __name__ == "__main__":
+    cluster_case.main(__doc__)
