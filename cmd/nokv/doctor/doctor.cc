@@ -133,9 +133,10 @@ void IgnoreOtherDaemonFlags(const CLI::App& app, CLI::App& command) {
   }
   // nokv-redis is another program. The integration test compares this list with its help.
   for (const char* flag :
-       {"--durability", "--key-writes-max", "--log-level", "--rdb-file", "--requirepass",
-        "--requirepass-file", "--sentinel-name", "--sentinel-pass", "--sentinel-pass-file",
-        "--advertise-sentinel-addr", "--replica-port", "--advertise-replica-port"}) {
+       {"--durability", "--key-writes-max", "--maxmemory", "--maxmemory-policy", "--log-level",
+        "--rdb-file", "--requirepass", "--requirepass-file", "--sentinel-name", "--sentinel-pass",
+        "--sentinel-pass-file", "--advertise-sentinel-addr", "--replica-port",
+        "--advertise-replica-port"}) {
     ignore(flag, /*has_value=*/true);
   }
   for (const char* flag : {"--cluster-mode", "--insecure", "--no-io-uring"}) {
