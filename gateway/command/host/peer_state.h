@@ -14,7 +14,7 @@ namespace nokv::command {
 
 // A change waits at most this long for the other gateways. By then those that don't answer have
 // read it from the cluster, as they do every second.
-inline constexpr uint64_t kPeersWaitMs = 1500;
+inline constexpr uint64_t kPeersWaitMs = 2000;
 
 // The changes that are in force at a gateway.
 struct SharedVersions {

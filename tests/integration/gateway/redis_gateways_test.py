@@ -77,6 +77,7 @@ class OneServer(cluster_case.Case):
         self.gateways.daemons[second].stop()
         third = self.gateways.add()
         self.assertEqual([run_by_sha(third, f"return {n}")[:2] for n in range(3)], [b"-N", b":1", b":2"])
+        self.gateways.wait_until_linked()
         self.check_user(third, first)
 
     def test_a_client_with_old_slots_finds_all_keys(self):

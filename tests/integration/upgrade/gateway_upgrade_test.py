@@ -138,6 +138,14 @@ class BesideFormat4(SideBySide):
         self.new_gateway.start()
         self.wait_for("the script is still stored", lambda: processes.ask(port, "EVALSHA", sha, 0) == b":1\r\n")
 
+    def test_the_old_gateway_neither_widens_nor_drops_newer_rules(self):
+        self.assertEqual(self.new.ask("ACL", "SETUSER", "ann", "on", "~*", "+@all", "db=1"), OK)
+        before = self.new.ask("ACL", "GETUSER", "ann")
+        self.wait_for("the old gateway has the user", lambda: b"ann" in self.old.ask("ACL", "USERS"))
+        self.assertIn(b"no permissions", self.old.ask("ACL", "DRYRUN", "ann", "GET", "a"))
+        self.assertRegex(self.old.ask("ACL", "SETUSER", "ann", "+get"), b"^-ERR")
+        self.assertEqual(self.new.ask("ACL", "GETUSER", "ann"), before)
+
     def test_the_old_gateway_neither_misreads_nor_damages_expiring_fields(self):
         sizes = {"small": 2, "large": 1000}
         for key, size in sizes.items():
