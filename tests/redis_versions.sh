@@ -30,4 +30,4 @@ if [[ -z ${NOKV_TEST_REDIS_SERVERS:-} ]]; then
 fi
 export NOKV_TEST_REDIS_SERVERS
 echo "servers: $NOKV_TEST_REDIS_SERVERS"
-ctest --preset release -j "$(nproc)" --no-tests=error -R '^redis_(restore|save|import|follow|shards)_test$'
+ctest --preset release -j "$(nproc)" --no-tests=error -R '^redis_(restore|save|import|follow|hosted|shards)_test$'

@@ -71,6 +71,7 @@ struct Call {
   bool is_scripted = false;     // A script runs the call.
   Trace* trace = nullptr;       // Set if MONITOR or SLOWLOG needs the commands that run.
   std::string_view guess = {};  // If set, a script in a trial gets this instead of each nil.
+  bool has_broken_tie = false;  // Redis may choose another result, which is just as right.
   // The session's permissions when the call first ran. Null allows everything.
   const acl::Permissions* permissions = nullptr;
   Session& session;

@@ -3,6 +3,7 @@
 #include "engine/base/codec.h"
 #include "gateway/rdb/crc64.h"
 #include "gateway/resp/integer.h"
+#include "gateway/text/words.h"
 
 #include <optional>
 #include <utility>
@@ -10,8 +11,7 @@
 namespace nokv::command {
 namespace {
 
-constexpr uint16_t kRdbVersion = 10;
-constexpr size_t kFooterBytes = 10;
+constexpr unsigned kPossibleRdbVersionMax = 999;  // Valkey's files have three digits for it.
 
 template <typename Int>
 void PutInteger(std::string& out, uint8_t head, int64_t value) {
@@ -60,8 +60,20 @@ void DumpWriter::AddString(std::string_view text) {
 
 void DumpWriter::AddScore(double score) { PutFixed(dump_, score); }
 
-std::string DumpWriter::Finish() && {
-  PutFixed<uint16_t>(dump_, kRdbVersion);
+void DumpWriter::AddProperty(std::string_view name, std::string_view value) {
+  AddOpcode(RdbOpcode::kProperty);
+  AddString(name);
+  AddString(value);
+}
+
+void DumpWriter::AddKeyExpiry(uint64_t expiry_ms) {
+  if (expiry_ms == 0) return;
+  AddOpcode(RdbOpcode::kExpiryMs);
+  AddNumber(expiry_ms);
+}
+
+std::string DumpWriter::Finish(unsigned version) && {
+  PutFixed(dump_, static_cast<uint16_t>(version));
   PutFixed<uint64_t>(dump_, Crc64(dump_));
   return std::move(dump_);
 }
@@ -72,21 +84,29 @@ std::string DumpString(std::string_view text) {
   return std::move(writer).Finish();
 }
 
-std::optional<RdbDialect> DialectOfVersion(unsigned version) {
-  if (version <= kRedisRdbVersionMax) return RdbDialect::kRedis;
-  return version == kValkeyRdbVersion ? std::optional(RdbDialect::kValkey) : std::nullopt;
+RdbDialect DialectNamed(std::string_view name) {
+  return IsWord(name, "valkey") ? RdbDialect::kValkey : RdbDialect::kRedis;
+}
+
+std::string RdbHeader(unsigned version) {
+  return DialectOfVersion(version) == RdbDialect::kRedis ? fmt::format("REDIS{:04}", version)
+                                                         : fmt::format("VALKEY{:03}", version);
+}
+
+std::optional<unsigned> VersionOfFooter(std::string_view footer, uint64_t checksum) {
+  const auto version = LoadFixed<uint16_t>(footer.data());
+  const bool is_intact = LoadFixed<uint64_t>(footer.data() + sizeof(version)) ==
+                         Crc64(footer.substr(0, sizeof(version)), checksum);
+  if (!is_intact || version > kPossibleRdbVersionMax) return std::nullopt;
+  return version;
 }
 
 std::optional<DumpContent> ContentOfDump(std::string_view dump) {
-  if (dump.size() < kFooterBytes) return std::nullopt;
-  const std::string_view bytes = dump.substr(0, dump.size() - kFooterBytes);
-  const std::string_view checked = dump.substr(0, dump.size() - sizeof(uint64_t));
-  const std::optional<RdbDialect> dialect =
-      DialectOfVersion(LoadFixed<uint16_t>(dump.data() + bytes.size()));
-  if (!dialect || LoadFixed<uint64_t>(dump.data() + checked.size()) != Crc64(checked)) {
-    return std::nullopt;
-  }
-  return DumpContent{.bytes = bytes, .dialect = *dialect};
+  if (dump.size() < kDumpFooterBytes) return std::nullopt;
+  const std::string_view bytes = dump.substr(0, dump.size() - kDumpFooterBytes);
+  const std::optional<unsigned> version = VersionOfFooter(dump.substr(bytes.size()), Crc64(bytes));
+  if (!version) return std::nullopt;
+  return DumpContent{.bytes = bytes, .dialect = DialectOfVersion(*version), .version = *version};
 }
 
 }  // namespace nokv::command

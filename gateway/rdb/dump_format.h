@@ -1,5 +1,5 @@
 // Writes the format of DUMP and RESTORE: a value as in an RDB file of version 10 (Redis 7.0).
-// dump_reader.h reads it, and later versions too.
+// Only a hash with expiring fields needs a later version (value_reader.h). dump_reader.h reads all.
 //
 //   dump   = type:u8 value version:u16 crc64:u64      numbers at the end are little-endian
 //   value  = string                                   for type 0 (string)
@@ -40,11 +40,51 @@ namespace nokv::command {
 // Redis and Valkey give different meanings to the types and opcodes that came after version 11.
 enum class RdbDialect : uint8_t { kRedis, kValkey };
 
+inline constexpr uint8_t kSharedTypeMax = 21;  // The dialects agree up to this type.
+
+inline constexpr unsigned kRdbVersion = 10;             // Redis 7.0.
+inline constexpr unsigned kFieldExpiryRdbVersion = 12;  // Redis 7.4.
+
+// The last versions whose types are all known. Later ones are read until an unknown type comes.
 inline constexpr unsigned kRedisRdbVersionMax = 14;  // Redis 8.8.
 inline constexpr unsigned kValkeyRdbVersion = 80;    // Valkey 9.0 and 9.1. Earlier ones write 11.
 
-// Returns nullopt for an unknown version.
-std::optional<RdbDialect> DialectOfVersion(unsigned version);
+inline constexpr size_t kDumpFooterBytes = 10;
+
+// `name` is a value of the setting `rdb-dialect`.
+RdbDialect DialectNamed(std::string_view name);
+
+inline RdbDialect DialectOfVersion(unsigned version) {
+  return version < kValkeyRdbVersion ? RdbDialect::kRedis : RdbDialect::kValkey;
+}
+
+inline bool MayHaveUnknownTypes(unsigned version) {
+  return version > kRedisRdbVersionMax && version != kValkeyRdbVersion;
+}
+
+inline unsigned VersionForFieldExpiry(RdbDialect dialect) {
+  return dialect == RdbDialect::kRedis ? kFieldExpiryRdbVersion : kValkeyRdbVersion;
+}
+
+// Returns the first bytes of an RDB file.
+std::string RdbHeader(unsigned version);
+
+// The first bytes of an RDB file's records. Lower ones are the types of values.
+enum class RdbOpcode : uint8_t {
+  kMetadataOrSlotImport = 243,
+  kSlotSizes = 244,
+  kFunctions = 245,
+  kOldFunctions = 246,
+  kModuleData = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kProperty = 250,
+  kDatabaseSizes = 251,
+  kExpiryMs = 252,
+  kExpirySeconds = 253,
+  kDatabase = 254,
+  kEndOfFile = 255,
+};
 
 // The first bytes of strings and lengths in special encodings.
 namespace dump_heads {
@@ -58,7 +98,7 @@ inline constexpr uint8_t kLength64 = 0x81;
 
 }  // namespace dump_heads
 
-// The types of Redis 7.0, without modules and zipmaps.
+// The types of Redis 7.0, without modules and zipmaps, and two for hashes with expiring fields.
 enum class DumpType : uint8_t {
   kString = 0,
   kList = 1,
@@ -75,7 +115,9 @@ enum class DumpType : uint8_t {
   kHashListpack = 16,
   kSortedSetListpack = 17,
   kListNodes = 18,
-  kStream = 19
+  kStream = 19,
+  kValkeyExpiringHash = 22,
+  kExpiringHash = 24
 };
 
 // A node of kListNodes contains either one large element or a listpack of small ones.
@@ -98,13 +140,21 @@ class DumpWriter {
 
   void AddScore(double score);
 
+  void AddNumber(uint64_t number) { PutFixed(dump_, number); }
+
+  // These add records of an RDB file. An expiry of 0 needs none.
+  void AddOpcode(RdbOpcode opcode) { AddByte(static_cast<uint8_t>(opcode)); }
+
+  void AddProperty(std::string_view name, std::string_view value);
+  void AddKeyExpiry(uint64_t expiry_ms);
+
   size_t size_bytes() const { return dump_.size(); }
 
   std::string_view bytes() const { return dump_; }
 
   void Clear() { dump_.clear(); }
 
-  std::string Finish() &&;
+  std::string Finish(unsigned version = kRdbVersion) &&;
 
  private:
   std::string dump_;
@@ -115,9 +165,12 @@ std::string DumpString(std::string_view text);
 struct DumpContent {
   std::string_view bytes;  // The dump without its version and checksum.
   RdbDialect dialect = RdbDialect::kRedis;
+  unsigned version = 0;
 };
 
-// Returns nullopt if the checksum is wrong or the version is unknown.
+// These return nullopt if the checksum or the version is wrong. `checksum` covers the bytes before
+// the footer.
+std::optional<unsigned> VersionOfFooter(std::string_view footer, uint64_t checksum);
 std::optional<DumpContent> ContentOfDump(std::string_view dump);
 
 }  // namespace nokv::command

@@ -22,7 +22,8 @@ PartLimits LimitsOfDump(const std::optional<DumpContent>& content, size_t bytes_
 }
 
 size_t MemoryToRestore(const ValuePart& value) {
-  size_t bytes = 0;
+  // An expiry needs a record of its own.
+  size_t bytes = value.expiries_ms.size() * BytesPerRestoredElement(value.type);
   for (const std::string_view word : value.words) bytes += kCopiesOfRestoredBytes * word.size();
   // An entry of a stream has any number of words, so each counts as an element of a list.
   const backend::ObjectType type =
@@ -46,7 +47,10 @@ std::optional<DumpError> DumpReader::Read(size_t bytes_max) {
   if (type == kKeyMetadataOpcode && content_->dialect == RdbDialect::kRedis) {
     SkipKeyMetadata(input_);
     unsupported_ = kKeyMetadataText;
-  } else {
+  } else if (MayHaveUnknownTypes(content_->version)) {
+    unsupported_ = ValueReader::NameIfUnknown(type, content_->dialect);
+  }
+  if (unsupported_.empty()) {
     if (reader_.Begin(type)) reader_.ReadPart(&value_);
     unsupported_ = reader_.unsupported();
   }
@@ -55,7 +59,8 @@ std::optional<DumpError> DumpReader::Read(size_t bytes_max) {
   if (!unsupported_.empty()) return DumpError::kUnsupported;
   if (!value_.is_last || MemoryToRestore(value_) > bytes_max) return DumpError::kTooLarge;
   const bool has_rest =
-      value_.type == backend::ObjectType::kStream && input_.offset() < content_->bytes.size();
+      (value_.type == backend::ObjectType::kStream || MayHaveUnknownTypes(content_->version)) &&
+      input_.offset() < content_->bytes.size();
   if (has_rest || value_.words.empty() || RepeatsName(value_.type, value_.words)) {
     return DumpError::kFormat;
   }

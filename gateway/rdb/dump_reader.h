@@ -10,12 +10,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace nokv::command {
 
 enum class DumpError : uint8_t {
-  kChecksum,     // The checksum is wrong, or a newer version wrote the dump.
+  kChecksum,     // The checksum or the version is wrong.
   kFormat,       // The value can't be decoded.
   kUnsupported,  // NoKV can't store the value, or not all of it.
   kTooLarge,     // The unpacked value needs too much memory.
@@ -45,7 +46,7 @@ class DumpReader {
   RdbInput input_;
   ValueReader reader_;
   ValuePart value_;
-  std::string_view unsupported_;
+  std::string unsupported_;
   std::optional<DumpError> error_;
 };
 

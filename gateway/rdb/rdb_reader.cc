@@ -15,29 +15,13 @@
 namespace nokv::command {
 namespace {
 
-// The first bytes of the records. Lower ones are the types of values.
-enum class FileOpcode : uint8_t {
-  kMetadataOrSlotImport = kKeyMetadataOpcode,
-  kSlotSizes = 244,
-  kFunctions = 245,
-  kOldFunctions = 246,
-  kModuleData = 247,
-  kIdleTime = 248,
-  kFrequency = 249,
-  kProperty = 250,
-  kDatabaseSizes = 251,
-  kExpiryMs = 252,
-  kExpirySeconds = 253,
-  kDatabase = 254,
-  kEndOfFile = 255,
-};
-
 struct FileHeader {
   RdbDialect dialect = RdbDialect::kRedis;
   unsigned version = 0;
 };
 
 constexpr unsigned kFirstVersionWithChecksum = 5;
+constexpr uint8_t kFutureOpcodeMin = 192;  // New opcodes count down, and new types count up.
 
 std::string ShowInError(std::string_view bytes) {
   constexpr size_t kShownBytesMax = 100;
@@ -66,9 +50,8 @@ absl::StatusOr<FileHeader> ReadFileHeader(RdbInput& input) {
   }
   if (DialectOfVersion(header.version) == header.dialect) return header;
   return UnimplementedError(
-      "the RDB file has version {} of {}, but this program reads versions up to {} of Redis (8.8) "
-      "and {} of Valkey (9.1); use a newer NoKV",
-      header.version, is_valkey ? "Valkey" : "Redis", kRedisRdbVersionMax, kValkeyRdbVersion);
+      "the RDB file has version {} of {}, but that number belongs to {}; save it with one of them",
+      header.version, is_valkey ? "Valkey" : "Redis", is_valkey ? "Redis" : "Valkey");
 }
 
 // As in Redis, -1 means never, and all other times before 1970 have passed.
@@ -104,6 +87,7 @@ class RdbFileReader final : public RdbReader {
   std::string key_;  // The key of the current or the last value.
   std::string name_;
   std::string text_;
+  std::string unknown_type_;  // Set if a type of a newer version has stopped the reader.
   bool has_key_ = false;
   bool is_in_value_ = false;
   bool has_metadata_ = false;
@@ -140,8 +124,8 @@ bool RdbFileReader::ReportLoss(RdbItem* item) {
 bool RdbFileReader::ReadRecord(RdbItem* item) {
   const uint8_t first = input_.Byte();
   if (!input_.ok()) return false;
-  switch (static_cast<FileOpcode>(first)) {
-    case FileOpcode::kMetadataOrSlotImport:
+  switch (static_cast<RdbOpcode>(first)) {
+    case RdbOpcode::kMetadataOrSlotImport:
       if (header_.dialect == RdbDialect::kRedis) {
         SkipKeyMetadata(input_);
         has_metadata_ = true;
@@ -150,47 +134,54 @@ bool RdbFileReader::ReadRecord(RdbItem* item) {
       SkipSlotImport();
       *item = {.kind = RdbItem::Kind::kUnsupported, .text = "an unfinished migration of slots"};
       return true;
-    case FileOpcode::kSlotSizes:
+    case RdbOpcode::kSlotSizes:
       input_.SkipLengths(3);
       return false;
-    case FileOpcode::kFunctions:
-    case FileOpcode::kOldFunctions:
+    case RdbOpcode::kFunctions:
+    case RdbOpcode::kOldFunctions:
       text_ = ReadLibrarySource(input_, first);
       *item = {.kind = RdbItem::Kind::kLibrary, .text = text_};
       return true;
-    case FileOpcode::kModuleData:
+    case RdbOpcode::kModuleData:
       SkipModuleData();
       *item = {.kind = RdbItem::Kind::kUnsupported, .text = text_};
       return true;
-    case FileOpcode::kIdleTime:
+    case RdbOpcode::kIdleTime:
       input_.Length();
       return false;
-    case FileOpcode::kFrequency:
+    case RdbOpcode::kFrequency:
       input_.Byte();
       return false;
-    case FileOpcode::kProperty:
+    case RdbOpcode::kProperty:
       // Properties came after checksums. So a changed version can't turn off the checksum.
       if (header_.version < kFirstVersionWithChecksum) input_.Refuse("its version is wrong");
       input_.ReadString(&name_);
       input_.ReadString(&text_);
       *item = {.kind = RdbItem::Kind::kProperty, .key = name_, .text = text_};
       return true;
-    case FileOpcode::kDatabaseSizes:
+    case RdbOpcode::kDatabaseSizes:
       input_.SkipLengths(2);
       return false;
-    case FileOpcode::kExpiryMs:
+    case RdbOpcode::kExpiryMs:
       expiry_ms_ = ExpiryFromFile(input_.Fixed<int64_t>());
       return false;
-    case FileOpcode::kExpirySeconds:
+    case RdbOpcode::kExpirySeconds:
       expiry_ms_ = ExpiryFromFile(int64_t{1000} * input_.Fixed<int32_t>());
       return false;
-    case FileOpcode::kDatabase:
+    case RdbOpcode::kDatabase:
       database_ = input_.Length();
       return false;
-    case FileOpcode::kEndOfFile:
+    case RdbOpcode::kEndOfFile:
       ReadEnd();
       *item = {};
       return true;
+  }
+  if (MayHaveUnknownTypes(header_.version)) {
+    unknown_type_ = ValueReader::NameIfUnknown(first, header_.dialect);
+    if (first >= kFutureOpcodeMin) {  // No key follows.
+      input_.Refuse(unknown_type_);
+      return false;
+    }
   }
   ReadKey(first, item);
   return true;
@@ -248,6 +239,12 @@ absl::Status RdbFileReader::Failure() const {
                          input_.offset(), place);
   }
   if (!input_.is_damaged()) return input_.status();
+  if (!unknown_type_.empty()) {
+    return UnimplementedError(
+        "the RDB file of version {} has {}{}, which this program can neither read nor skip; "
+        "remove such data from the source, or use a newer NoKV",
+        header_.version, unknown_type_, place);
+  }
   return DataLossError(
       "the RDB file is damaged before byte {}{}: {}; copy it again, or save a new one",
       input_.offset(), place, StdView(input_.status().message()));

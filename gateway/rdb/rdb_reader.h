@@ -48,7 +48,7 @@ struct RdbItem {
 };
 
 // All calls can fail with the status of the source, with DataLoss for a truncated or damaged file,
-// and with Unimplemented for a newer format. The messages name the offset and the key.
+// and with Unimplemented for an unknown type. The messages name the offset and the key.
 class RdbReader {
  public:
   // Reads the header. `source` must outlive the reader. The reader asks it for no bytes after the

@@ -72,10 +72,10 @@ std::string FileWith(const std::string& records, const std::string& header = "RE
   return header + records + "\xff" + std::string(8, '\0');
 }
 
-std::string DumpWith(std::string_view content) {
+std::string DumpWith(std::string_view content, unsigned version = kRdbVersion) {
   DumpWriter writer;
   writer.AddBytes(content);
-  return std::move(writer).Finish();
+  return std::move(writer).Finish(version);
 }
 
 TEST_CASE("the RDB files of real servers have the data of their commands", "[rdb]") {
@@ -123,8 +123,7 @@ TEST_CASE("RESTORE and FUNCTION RESTORE read the dumps of real servers", "[rdb]"
 TEST_CASE("unsupported content is named and skipped", "[rdb]") {
   const std::string name = GENERATE(from_range(std::begin(kNewerFiles), std::end(kNewerFiles)));
   CAPTURE(name);
-  Lines expected = {"fields:small: hash fields with their own expiry",
-                    "fields:table: hash fields with their own expiry"};
+  Lines expected;
   if (name == "redis-8.8-newer") {
     expected.insert(expected.end(),
                     {"array: arrays", "ring: arrays", "vectors: values of modules (type vectorset)",
@@ -135,7 +134,7 @@ TEST_CASE("unsupported content is named and skipped", "[rdb]") {
         types::Sorted(expected));
   CHECK(client({"GET", "plain"}) == "$5\r\nvalue\r\n");
   CHECK(ValueAt(client, "persisted") == Lines{"a=1"});
-  CHECK(client({"DBSIZE"}) == (name == "redis-8.8-newer" ? ":4\r\n" : ":2\r\n"));
+  CHECK(client({"DBSIZE"}) == (name == "redis-8.8-newer" ? ":6\r\n" : ":4\r\n"));
 
   std::map<std::string, std::string> dumps = DumpsOf(name);
   for (const std::string& line : expected) {
@@ -146,6 +145,54 @@ TEST_CASE("unsupported content is named and skipped", "[rdb]") {
   }
   CHECK(client({"GET", "plain"}) == "$5\r\nvalue\r\n");
   CHECK(client({"RESTORE", "copy", "0", dumps["persisted"]}) == kOk);
+}
+
+TEST_CASE("fields keep their expiries in files and in the dumps of both dialects", "[rdb]") {
+  const std::string name = GENERATE(from_range(std::begin(kNewerFiles), std::end(kNewerFiles)));
+  const std::string dialect = GENERATE("redis", "valkey");
+  CAPTURE(name, dialect);
+  Client client;
+  REQUIRE(client({"CONFIG", "SET", "rdb-dialect", dialect}) == kOk);
+  REQUIRE_OK(LoadInto(client.keyspace, DataFile(name + ".rdb")).status());
+  for (const std::string key : {"fields:small", "fields:table"}) {
+    const std::string field = key == "fields:small" ? "b" : "c";
+    const std::string own = types::Strings(client({"DUMP", key}))[0];
+    CHECK(ContentOfDump(own)->version == (dialect == "redis" ? 12U : 80U));
+    for (const std::string& dump : {own, DumpsOf(name)[key]}) {
+      REQUIRE(client({"RESTORE", "copy", "5000000000000", dump, "ABSTTL", "REPLACE"}) == kOk);
+      CHECK(ValueAt(client, "copy") == ValueAt(client, key));
+      CHECK(client({"PEXPIRETIME", "copy"}) == ":5000000000000\r\n");
+      CHECK(client({"HPEXPIRETIME", "copy", "FIELDS", "2", "a", field}) ==
+            "*2\r\n:-1\r\n:4000000000000\r\n");
+    }
+    client({"HPERSIST", key, "FIELDS", "1", field});
+    CHECK(ContentOfDump(types::Strings(client({"DUMP", key}))[0])->version == 10);
+  }
+}
+
+TEST_CASE("RESTORE leaves out expired fields", "[rdb]") {
+  const std::string head = "\x18\5"s + std::string(7, '\0');
+  Client client;
+  REQUIRE(client({"RESTORE", "h", "0", DumpWith(head + "\2\1\1x\1y\0\1k\1v"s)}) == kOk);
+  CHECK(ValueAt(client, "h") == Lines{"k=v"});
+  REQUIRE(client({"RESTORE", "h", "9000", DumpWith(head + "\1\1\1x\1y"), "REPLACE"}) == kOk);
+  CHECK(client({"EXISTS", "h"}) == ":0\r\n");
+}
+
+TEST_CASE("newer versions are read, and their unknown types are named", "[rdb]") {
+  const unsigned version = GENERATE(15U, 40U, 81U);
+  const std::string header = RdbHeader(version);
+  const std::string what =
+      version < 80 ? "hash templates (type 29 of Redis)" : "the unknown type 29 of Valkey";
+  Client client;
+  REQUIRE_OK(LoadInto(client.keyspace, FileWith("\0\1k\1v"s, header)).status());
+  CHECK(ValueAt(client, "k") == Lines{"v"});
+  CHECK_THAT(ErrorOfFile(FileWith("\x1d\1k", header)),
+             Contains("UNIMPLEMENTED") && Contains(what + ", in the key \"k\""));
+  CHECK_THAT(ErrorOfFile(FileWith("\xf0\x3f", header)), Contains("unknown type 240"));
+  CHECK(client({"RESTORE", "new", "0", DumpWith("\0\1v"s, version)}) == kOk);
+  CHECK(client({"RESTORE", "other", "0", DumpWith("\x1d\1v", version)}) ==
+        "-ERR NoKV: RESTORE doesn't support " + what + "\r\n");
 }
 
 TEST_CASE("entries that XNACK has released can be claimed", "[rdb]") {
@@ -225,10 +272,8 @@ TEST_CASE("a dump with a right checksum and wrong content leaves the key as it w
 }
 
 TEST_CASE("the errors of an RDB file name the cause and the place", "[rdb]") {
-  CHECK_THAT(ErrorOfFile(FileWith("", "REDIS0015")), Contains("UNIMPLEMENTED: the RDB file has "
-                                                              "version 15 of Redis"));
   CHECK_THAT(ErrorOfFile(FileWith("", "REDIS0080")), Contains("version 80 of Redis"));
-  CHECK_THAT(ErrorOfFile(FileWith("", "VALKEY081")), Contains("version 81 of Valkey"));
+  CHECK_THAT(ErrorOfFile(FileWith("", "VALKEY011")), Contains("version 11 of Valkey"));
   CHECK_THAT(ErrorOfFile("*2\r\n$6\r\nSELECT"), Contains("not an RDB file"));
   CHECK_THAT(ErrorOfFile(FileWith("\x63\2k\n")),
              Contains(R"(before byte 13, in the key "k\n": a value has the unknown type 99)"));

@@ -25,12 +25,16 @@ bool HasSlotOf(const RdbContent& content, std::string_view key) {
 
 class RdbWriter final : public ValueOutput {
  public:
-  RdbWriter(backend::Snapshot& snapshot, RdbSink sink)
-      : ValueOutput(kChunkBytes), snapshot_(snapshot), sink_(sink) {}
+  RdbWriter(backend::Snapshot& snapshot, RdbDialect dialect, RdbSink sink)
+      : ValueOutput(kChunkBytes), snapshot_(snapshot), dialect_(dialect), sink_(sink) {}
 
   absl::Status Write(const RdbContent& content) {
-    AddBytes("REDIS0010");
-    AddProperty("redis-ver", "7.0.15");
+    bool has_expiring_fields = false;
+    if (content.has_keys) {
+      ASSIGN_OR_RETURN(has_expiring_fields, snapshot_.HasExpiringFields());
+    }
+    AddBytes(RdbHeader(has_expiring_fields ? VersionForFieldExpiry(dialect_) : kRdbVersion));
+    AddProperty("redis-ver", has_expiring_fields ? "7.4.0" : "7.0.15");
     AddProperty("redis-bits", "64");
     AddProperty("ctime", std::to_string(snapshot_.now_ms() / 1000));
     if (content.has_functions) RETURN_IF_ERROR(AddLibraries());
@@ -40,7 +44,7 @@ class RdbWriter final : public ValueOutput {
             return HasSlotOf(content, key) ? AddKey(database, key, object) : absl::OkStatus();
           }));
     }
-    AddByte(kEndCode);
+    AddOpcode(RdbOpcode::kEndOfFile);
     AddNumber(Crc64(bytes(), checksum_));
     return sink_(bytes());
   }
@@ -55,28 +59,11 @@ class RdbWriter final : public ValueOutput {
   static constexpr uint64_t kElementsPerStep = 64 << 10;
   static constexpr size_t kShownKeyBytesMax = 100;
 
-  static constexpr uint8_t kPropertyCode = 0xfa;
-  static constexpr uint8_t kExpiryCode = 0xfc;
-  static constexpr uint8_t kDatabaseCode = 0xfe;
-  static constexpr uint8_t kEndCode = 0xff;
-
   absl::Status Drain() override {
     checksum_ = Crc64(bytes(), checksum_);
     RETURN_IF_ERROR(sink_(bytes()));
     Clear();
     return absl::OkStatus();
-  }
-
-  void AddNumber(uint64_t number) {
-    char encoded[sizeof(number)];
-    StoreFixed(encoded, number);
-    AddBytes({encoded, sizeof(encoded)});
-  }
-
-  void AddProperty(std::string_view name, std::string_view value) {
-    AddByte(kPropertyCode);
-    AddString(name);
-    AddString(value);
   }
 
   absl::Status AddLibraries() {
@@ -91,15 +78,12 @@ class RdbWriter final : public ValueOutput {
 
   absl::Status AddKey(int database, std::string_view key, const backend::Object& object) {
     if (database != database_) {
-      AddByte(kDatabaseCode);
+      AddOpcode(RdbOpcode::kDatabase);
       AddLength(static_cast<uint64_t>(database));
     }
     database_ = database;
     key_ = key;
-    if (object.expiry_ms != 0) {
-      AddByte(kExpiryCode);
-      AddNumber(object.expiry_ms);
-    }
+    AddKeyExpiry(object.key_expiry_ms());
     absl::Status added = AddValue(object);
     snapshot_.Forget();
     if (!absl::IsDataLoss(added)) return added;
@@ -119,7 +103,7 @@ class RdbWriter final : public ValueOutput {
       case backend::ObjectType::kSortedSet:
         return WriteSortedSet(types::SortedSet(snapshot_, database_, key_, &object), *this);
       case backend::ObjectType::kHash:
-        return WriteHash(types::Hash(snapshot_, database_, key_, &object), *this);
+        return WriteHash(types::Hash(snapshot_, database_, key_, &object), dialect_, *this);
       case backend::ObjectType::kStream: {
         ASSIGN_OR_RETURN(types::Stream stream,
                          types::Stream::Open(snapshot_, database_, key_, &object));
@@ -176,6 +160,7 @@ class RdbWriter final : public ValueOutput {
   }
 
   backend::Snapshot& snapshot_;
+  const RdbDialect dialect_;
   const RdbSink sink_;
   uint64_t checksum_ = 0;  // Covers the bytes that the sink has got.
   int database_ = -1;
@@ -185,7 +170,7 @@ class RdbWriter final : public ValueOutput {
 }  // namespace
 
 absl::Status WriteRdb(backend::Snapshot& snapshot, const RdbContent& content, RdbSink sink) {
-  return RdbWriter(snapshot, sink).Write(content);
+  return RdbWriter(snapshot, content.dialect, sink).Write(content);
 }
 
 }  // namespace nokv::command

@@ -1,4 +1,5 @@
-// Writes a snapshot as an RDB file of version 10 (Redis 7.0), in bounded memory.
+// Writes a snapshot as an RDB file of version 10 (Redis 7.0), in bounded memory. If fields of a
+// hash expire, the file has the version of Redis 7.4 or of Valkey 9.
 //
 //   file     = "REDIS0010" property... library... database... FF crc64:u64
 //   property = FA string string                     its name and value
@@ -13,6 +14,7 @@
 #pragma once
 
 #include "gateway/backend/snapshot.h"
+#include "gateway/rdb/dump_format.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -26,6 +28,7 @@ struct RdbContent {
   bool has_keys = true;
   bool has_functions = true;
   std::optional<std::pair<int, int>> slots = {};  // Limits the keys to the slots [first, second).
+  RdbDialect dialect = RdbDialect::kRedis;        // Matters only if fields of a hash expire.
 };
 
 // Receives the next bytes of the file: about 256 KiB, or more after a long element.

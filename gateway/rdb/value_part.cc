@@ -62,6 +62,24 @@ absl::Status AddToHash(const PartChange& change) {
   return added == change.words.size() / 2 ? absl::OkStatus() : RepeatedName();
 }
 
+// Leaves out the expired fields.
+absl::Status AddToExpiringHash(const PartChange& change, std::span<const uint64_t> expiries_ms) {
+  backend::Keyspace& keyspace = change.keyspace;
+  std::vector<std::string_view> words;
+  std::vector<uint64_t> times_ms;
+  for (size_t i = 0; i < expiries_ms.size(); ++i) {
+    if (expiries_ms[i] != 0 && expiries_ms[i] < keyspace.now_ms()) continue;
+    words.push_back(keyspace.Keep(change.words[2 * i]));
+    words.push_back(keyspace.Keep(change.words[2 * i + 1]));
+    times_ms.push_back(expiries_ms[i]);
+  }
+  if (words.empty() && change.object != nullptr) return absl::OkStatus();
+  if (words.empty()) return keyspace.Remove(change.target.database, change.target.key).status();
+  types::Hash hash(keyspace, change.target.database, change.target.key, change.object);
+  ASSIGN_OR_RETURN(const uint64_t added, hash.Set(words, times_ms));
+  return added == times_ms.size() ? absl::OkStatus() : RepeatedName();
+}
+
 absl::Status AddToSortedSet(const PartChange& change) {
   if (RepeatsName(backend::ObjectType::kSortedSet, change.words)) return RepeatedName();
   absl::FixedArray<types::ScoreChange, kFewElements> elements(change.words.size() / 2);
@@ -98,7 +116,8 @@ absl::Status AddPart(const PartChange& change, const ValuePart& part) {
     case backend::ObjectType::kSet:
       return AddToSet(change);
     case backend::ObjectType::kHash:
-      return AddToHash(change);
+      return part.expiries_ms.empty() ? AddToHash(change)
+                                      : AddToExpiringHash(change, part.expiries_ms);
     case backend::ObjectType::kSortedSet:
       return AddToSortedSet(change);
     case backend::ObjectType::kStream:
@@ -107,11 +126,12 @@ absl::Status AddPart(const PartChange& change, const ValuePart& part) {
   return InternalError("a part has the unknown type {}", static_cast<int>(part.type));
 }
 
+// Returns null if all fields of a hash so far have expired.
 absl::StatusOr<const backend::Object*> FindEarlierParts(backend::Keyspace& keyspace,
                                                         const PartTarget& target,
-                                                        backend::ObjectType type) {
+                                                        const ValuePart& part) {
   ASSIGN_OR_RETURN(const backend::Object* object, keyspace.Find(target.database, target.key));
-  if (object != nullptr && object->type == type) return object;
+  if (object != nullptr ? object->type == part.type : !part.expiries_ms.empty()) return object;
   return FailedPreconditionError("the earlier parts of the value are gone");
 }
 
@@ -163,13 +183,14 @@ absl::Status StorePart(backend::Keyspace& keyspace, const PartTarget& target,
   }
   PartChange change{.keyspace = keyspace, .target = target, .object = nullptr, .words = part.words};
   if (!part.is_first) {
-    ASSIGN_OR_RETURN(change.object, FindEarlierParts(keyspace, target, part.type));
+    ASSIGN_OR_RETURN(change.object, FindEarlierParts(keyspace, target, part));
   }
   RETURN_IF_ERROR(AddPart(change, part));
   if (!part.is_last || target.expiry_ms == 0) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const backend::Object* stored, FindEarlierParts(keyspace, target, part.type));
+  ASSIGN_OR_RETURN(const backend::Object* stored, FindEarlierParts(keyspace, target, part));
+  if (stored == nullptr) return absl::OkStatus();
   backend::Object expiring = *stored;
-  expiring.expiry_ms = target.expiry_ms;
+  expiring.SetKeyExpiry(target.expiry_ms);
   return keyspace.Put(target.database, target.key, expiring);
 }
 

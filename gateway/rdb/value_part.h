@@ -27,6 +27,8 @@ struct ValuePart {
   // name and a value for each field, and a sorted set a member and the 8 bytes of its score for
   // each element. Only StorePart() knows the words of a stream.
   std::vector<std::string_view> words = {};
+  // Empty, or the expiry of each field of a hash, with 0 for never.
+  std::vector<uint64_t> expiries_ms = {};
 };
 
 struct PartTarget {

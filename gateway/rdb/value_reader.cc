@@ -2,10 +2,12 @@
 
 #include "gateway/text/floats.h"
 #include "gateway/text/words.h"
+#include "gateway/types/field_expiries.h"
 
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <utility>
 
 namespace nokv::command {
 namespace {
@@ -15,9 +17,8 @@ constexpr uint8_t kModuleType = 7;
 constexpr uint8_t kExpiringTableType = 24;
 constexpr uint8_t kExpiringListpackType = 25;
 constexpr uint8_t kArrayType = 28;
-constexpr uint8_t kSharedTypeMax = 21;  // Redis and Valkey agree up to this type.
-
-constexpr std::string_view kFieldExpiryText = "hash fields with their own expiry";
+constexpr uint8_t kTemplateTypeMax = 32;
+constexpr uint8_t kTemplateOpcode = 242;
 
 std::optional<double> ParseDumpedScore(std::string_view text) {
   // This is much faster than ParseDouble(), which knows more forms.
@@ -128,13 +129,23 @@ ValueReader::Layout ValueReader::LayoutOf(uint8_t type, RdbDialect dialect) {
   return type < std::size(kLayouts) ? kLayouts[type] : Layout();
 }
 
+std::string ValueReader::NameIfUnknown(uint8_t type, RdbDialect dialect) {
+  const bool is_redis = dialect == RdbDialect::kRedis;
+  const bool is_skipped = type == kModuleType || (is_redis && type == kArrayType);
+  if (is_skipped || LayoutOf(type, dialect).shape != Shape::kUnknown) return {};
+  if (is_redis && ((type > kArrayType && type <= kTemplateTypeMax) || type == kTemplateOpcode)) {
+    return fmt::format("hash templates (type {} of Redis)", type);
+  }
+  return fmt::format("the unknown type {} of {}", type, is_redis ? "Redis" : "Valkey");
+}
+
 bool ValueReader::Begin(uint8_t type) {
   layout_ = LayoutOf(type, dialect_);
   unsupported_.clear();
   words_.Clear();
   ClearPartBuffer(&buffer_);
   compact_ = {};
-  left_ = 0;
+  left_ = expiry_base_ms_ = 0;
   is_first_ = true;
   switch (layout_.shape) {
     case Shape::kUnknown:
@@ -147,13 +158,12 @@ bool ValueReader::Begin(uint8_t type) {
       stream_.Begin(layout_.format);
       break;
     case Shape::kExpiryFirst:
-    case Shape::kExpiryLast:
-      if (type == kExpiringTableType) input_.Skip(sizeof(uint64_t));
-      BeginExpiringTable();
+      if (type == kExpiringTableType) expiry_base_ms_ = input_.Fixed<uint64_t>() - 1;
+      left_ = input_.Length();
       break;
     case Shape::kTriples:
       if (type == kExpiringListpackType) input_.Skip(sizeof(uint64_t));
-      BeginTriples();
+      ReadNode();
       break;
     case Shape::kCompact:
       left_ = 1;
@@ -186,29 +196,6 @@ void ValueReader::BeginString() {
   input_.SkipString(string_);
 }
 
-// Reads the first part ahead. A hash with more parts can't be checked in bounded memory, but Redis
-// and Valkey choose these types only if a field has an expiry.
-void ValueReader::BeginExpiringTable() {
-  has_expiry_ = false;
-  left_ = input_.Length();
-  ReadElements();
-  if (!has_expiry_ && !has_elements()) return;
-  unsupported_ = kFieldExpiryText;
-  while (has_elements() && input_.ok()) {
-    words_.Clear();
-    ReadElement();
-  }
-}
-
-void ValueReader::BeginTriples() {
-  ReadNode();
-  for (CompactReader ahead = compact_; !ahead.is_done() && input_.ok();) {
-    NextCompact(ahead);
-    NextCompact(ahead);
-    if (NextCompact(ahead).integer != 0) unsupported_ = kFieldExpiryText;
-  }
-}
-
 void ValueReader::ReadPart(ValuePart* part) {
   part->type = layout_.type;
   part->is_first = is_first_;
@@ -226,6 +213,7 @@ void ValueReader::ReadPart(ValuePart* part) {
     words_.View(&part->words);
     is_done_ = !has_elements();
   }
+  part->expiries_ms = std::exchange(expiries_ms_, {});
   is_first_ = false;
   is_done_ |= !input_.ok();
   part->is_last = is_done_;
@@ -260,10 +248,13 @@ void ValueReader::ReadElement() {
       return input_.Refuse("a node of a list has an unknown form");
     }
   }
-  if (shape == Shape::kExpiryFirst) has_expiry_ |= input_.Length() != 0;
+  if (shape == Shape::kExpiryFirst) AddExpiry(input_.Length());
   words_.Read(input_);
   if (layout_.type == backend::ObjectType::kHash) words_.Read(input_);
-  if (shape == Shape::kExpiryLast) has_expiry_ |= input_.Fixed<int64_t>() != -1;
+  if (shape == Shape::kExpiryLast) {
+    const auto time = input_.Fixed<int64_t>();
+    AddExpiry(time == -1 ? 0 : static_cast<uint64_t>(std::max<int64_t>(time, 1)));
+  }
   if (shape == Shape::kTextScores) AddScore(ReadTextScore(input_));
   if (shape == Shape::kBinaryScores) AddScore(input_.Fixed<double>());
   words_.CountElement();
@@ -275,20 +266,30 @@ void ValueReader::ReadNode() {
 }
 
 void ValueReader::ReadCompactElement() {
-  words_.Add(NextCompact(compact_));
-  if (layout_.type == backend::ObjectType::kHash) words_.Add(NextCompact(compact_));
-  if (layout_.shape == Shape::kTriples) NextCompact(compact_);
+  words_.Add(NextCompact());
+  if (layout_.type == backend::ObjectType::kHash) words_.Add(NextCompact());
+  if (layout_.shape == Shape::kTriples) {
+    const int64_t time = NextCompact().integer.value_or(-1);
+    if (time < 0) input_.Refuse("the expiry of a field is not a time");
+    AddExpiry(static_cast<uint64_t>(time));
+  }
   if (layout_.type == backend::ObjectType::kSortedSet) {
-    const CompactElement score = NextCompact(compact_);
+    const CompactElement score = NextCompact();
     AddScore(score.integer ? static_cast<double>(*score.integer) : ParseDumpedScore(score.text));
   }
   words_.CountElement();
 }
 
-CompactElement ValueReader::NextCompact(CompactReader& elements) {
+CompactElement ValueReader::NextCompact() {
   CompactElement element;
-  if (!elements.Next(&element)) input_.Refuse("a compact list of elements can't be decoded");
+  if (!compact_.Next(&element)) input_.Refuse("a compact list of elements can't be decoded");
   return element;
+}
+
+// Valkey allows times beyond our limit, which is thousands of years away.
+void ValueReader::AddExpiry(uint64_t time) {
+  expiries_ms_.push_back(
+      time == 0 ? 0 : std::clamp<uint64_t>(expiry_base_ms_ + time, 1, types::kFieldExpiryMsMax));
 }
 
 void ValueReader::AddScore(std::optional<double> score) {

@@ -10,7 +10,8 @@
 //   28              length (00 | 01 length) (length length item)...     array: index, tag, item
 //   22 of Valkey    length (string string i64)...     hash: name, value, expiry
 //
-// The types 24 and 25 begin with the earliest expiry. A field without one has 0, or -1 in Valkey.
+// A field without an expiry has 0, or -1 in Valkey. The types 24 and 25 begin with the earliest
+// expiry. In type 24 the fields count from it, so 1 means that time.
 //
 // Thread-safety: none.
 #pragma once
@@ -25,11 +26,13 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::command {
 
 // In Redis, this byte and the metadata of modules can come before the type of a value.
-inline constexpr uint8_t kKeyMetadataOpcode = 243;
+inline constexpr uint8_t kKeyMetadataOpcode =
+    static_cast<uint8_t>(RdbOpcode::kMetadataOrSlotImport);
 inline constexpr std::string_view kKeyMetadataText = "metadata that modules attach to keys";
 
 void SkipKeyMetadata(RdbInput& input);
@@ -55,6 +58,9 @@ class ValueReader {
   static backend::ObjectType TypeOf(uint8_t type, RdbDialect dialect) {
     return LayoutOf(type, dialect).type;
   }
+
+  // Describes a type that Begin() can neither read nor skip. Empty for the others.
+  static std::string NameIfUnknown(uint8_t type, RdbDialect dialect);
 
   bool is_done() const { return is_done_; }
 
@@ -94,13 +100,12 @@ class ValueReader {
 
   void SkipOtherType(uint8_t type);
   void BeginString();
-  void BeginExpiringTable();
-  void BeginTriples();
   void ReadElements();
   void ReadElement();
   void ReadNode();
   void ReadCompactElement();
-  CompactElement NextCompact(CompactReader& elements);
+  CompactElement NextCompact();
+  void AddExpiry(uint64_t time);
   void AddScore(std::optional<double> score);
   std::string_view ReadStringPart();
 
@@ -112,9 +117,10 @@ class ValueReader {
   std::string unsupported_;
   bool is_first_ = true;
   bool is_done_ = true;
-  bool has_expiry_ = false;  // A field of the hash has its own expiry.
-  uint64_t left_ = 0;        // Elements or nodes that are still in the input.
-  std::string buffer_;       // The current node, or the current part of a string.
+  uint64_t left_ = 0;   // Elements or nodes that are still in the input.
+  std::string buffer_;  // The current node, or the current part of a string.
+  uint64_t expiry_base_ms_ = 0;
+  std::vector<uint64_t> expiries_ms_;
   CompactReader compact_;
   OpenRdbString string_;
 };

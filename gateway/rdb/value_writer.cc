@@ -16,6 +16,26 @@ absl::Status WritePacked(DumpType type, std::string_view packed, ValueOutput& ou
   return EndElements(out, {});
 }
 
+absl::Status WriteExpiringHash(const types::Hash& hash, RdbDialect dialect, ValueOutput& out) {
+  const bool is_redis = dialect == RdbDialect::kRedis;
+  const uint64_t first_ms = hash.object().fields.first_ms;
+  ElementCounts counts;
+  ASSIGN_OR_RETURN(counts.expected, hash.Count());
+  out.Begin(is_redis ? DumpType::kExpiringHash : DumpType::kValkeyExpiringHash);
+  if (is_redis) out.AddNumber(first_ms);
+  out.AddLength(counts.expected);
+  const auto add = [&](std::string_view name, std::string_view value, uint64_t expiry_ms) {
+    if (is_redis) out.AddLength(expiry_ms == 0 ? 0 : expiry_ms - first_ms + 1);
+    out.AddString(name);
+    out.AddString(value);
+    if (!is_redis) out.AddNumber(expiry_ms == 0 ? UINT64_MAX : expiry_ms);
+    ++counts.written;
+    return out.GoesOn();
+  };
+  RETURN_IF_ERROR(hash.VisitWithExpiries(add));
+  return EndElements(out, counts);
+}
+
 }  // namespace
 
 absl::Status EndElements(ValueOutput& out, const ElementCounts& counts) {
@@ -23,7 +43,8 @@ absl::Status EndElements(ValueOutput& out, const ElementCounts& counts) {
   return DataLossError("a value has {} elements instead of {}", counts.written, counts.expected);
 }
 
-absl::Status WriteHash(const types::Hash& hash, ValueOutput& out) {
+absl::Status WriteHash(const types::Hash& hash, RdbDialect dialect, ValueOutput& out) {
+  if (hash.has_expiring_fields()) return WriteExpiringHash(hash, dialect, out);
   if (!hash.is_hashtable()) {
     ListpackWriter listpack;
     RETURN_IF_ERROR(hash.VisitAll([&](std::string_view name, std::string_view value) {
@@ -34,8 +55,9 @@ absl::Status WriteHash(const types::Hash& hash, ValueOutput& out) {
     return WritePacked(DumpType::kHashListpack, std::move(listpack).Finish(), out);
   }
   out.Begin(DumpType::kHash);
-  out.AddLength(hash.size());
-  ElementCounts counts{.expected = hash.size()};
+  ElementCounts counts;
+  ASSIGN_OR_RETURN(counts.expected, hash.Count());
+  out.AddLength(counts.expected);
   RETURN_IF_ERROR(hash.VisitAll([&](std::string_view name, std::string_view value) {
     out.AddString(name);
     out.AddString(value);

@@ -59,7 +59,7 @@ class DumpOutput final : public ValueOutput {
   const size_t limit_bytes_;
 };
 
-absl::Status WriteHash(const types::Hash& hash, ValueOutput& out);
+absl::Status WriteHash(const types::Hash& hash, RdbDialect dialect, ValueOutput& out);
 absl::Status WriteSet(const types::Set& set, ValueOutput& out);
 absl::Status WriteSortedSet(const types::SortedSet& set, ValueOutput& out);
 absl::Status WriteStream(types::Stream& stream, ValueOutput& out);  // stream_dump.cc

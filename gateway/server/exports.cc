@@ -47,14 +47,16 @@ Exports::Export& Exports::Begin(std::string client, std::function<absl::Status(E
 
 void Exports::BeginSave(uint64_t client) {
   if (!saves_.TakeSave(client)) return;
-  Begin({}, [this](Export& save) -> absl::Status {
-    if (file_ == nullptr) return FailedPreconditionError("this server has no path for it");
-    ASSIGN_OR_RETURN(const std::shared_ptr<backend::Snapshot> snapshot,
-                     backend_.OpenSnapshot(save.is_cancelled));
-    save.has_snapshot.store(true);
-    wake_();
-    return file_->Replace(*snapshot);
-  });
+  Begin({},
+        [this, dialect = command::DialectNamed(host_.config.rdb_dialect())](
+            Export& save) -> absl::Status {
+          if (file_ == nullptr) return FailedPreconditionError("this server has no path for it");
+          ASSIGN_OR_RETURN(const std::shared_ptr<backend::Snapshot> snapshot,
+                           backend_.OpenSnapshot(save.is_cancelled));
+          save.has_snapshot.store(true);
+          wake_();
+          return file_->Replace(*snapshot, {.dialect = dialect});
+        });
 }
 
 void Exports::BeginSync(const command::Session& session, const command::SyncRequest& request,
@@ -65,7 +67,8 @@ void Exports::BeginSync(const command::Session& session, const command::SyncRequ
                    .unsent = std::move(unsent),
                    .content = {.has_keys = request.wants_keys,
                                .has_functions = request.wants_functions,
-                               .slots = request.slots},
+                               .slots = request.slots,
+                               .dialect = command::DialectNamed(host_.config.rdb_dialect())},
                    .stall_ms_max = kSyncStallMsMax};
   Export& begun = Begin(fmt::format("client {} at {}", session.id, session.peer_address),
                         [this, stream = std::move(stream)](Export& sync) {

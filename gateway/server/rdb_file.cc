@@ -1,7 +1,5 @@
 #include "gateway/server/rdb_file.h"
 
-#include "gateway/rdb/rdb_writer.h"
-
 #include <memory>
 
 namespace nokv::server {
@@ -17,7 +15,8 @@ std::string RdbFile::Beside(std::string_view suffix) const {
   return fmt::format("{}.{}.{}", path_.substr(0, name), path_.substr(name), suffix);
 }
 
-absl::Status RdbFile::WriteTo(const std::string& path, backend::Snapshot& snapshot) const {
+absl::Status RdbFile::WriteTo(const std::string& path, backend::Snapshot& snapshot,
+                              const command::RdbContent& content) const {
   ASSIGN_OR_RETURN(const std::unique_ptr<vfs::WritableFile> file, files_.Create(path));
   uint64_t unsynced_bytes = 0;
   const auto append = [&](std::string_view bytes) -> absl::Status {
@@ -27,15 +26,16 @@ absl::Status RdbFile::WriteTo(const std::string& path, backend::Snapshot& snapsh
     unsynced_bytes = 0;
     return file->Sync();
   };
-  RETURN_IF_ERROR(command::WriteRdb(snapshot, {}, append));
+  RETURN_IF_ERROR(command::WriteRdb(snapshot, content, append));
   return file->Sync();
 }
 
-absl::Status RdbFile::Replace(backend::Snapshot& snapshot) const {
+absl::Status RdbFile::Replace(backend::Snapshot& snapshot,
+                              const command::RdbContent& content) const {
   ASSIGN_OR_RETURN(const std::unique_ptr<vfs::DirectoryLock> lock, files_.Lock(Beside("lock")));
   const std::string unfinished = Beside("tmp");
   if (files_.Exists(unfinished)) RETURN_IF_ERROR(files_.Remove(unfinished));
-  absl::Status status = WriteTo(unfinished, snapshot);
+  absl::Status status = WriteTo(unfinished, snapshot, content);
   if (status.ok()) status = files_.Rename(unfinished, path_);
   if (status.ok()) return files_.SyncDirectory(std::string(vfs::DirectoryOf(path_)));
   files_.Remove(unfinished).IgnoreError();

@@ -9,6 +9,7 @@
 
 #include "engine/vfs/file_system.h"
 #include "gateway/backend/snapshot.h"
+#include "gateway/rdb/rdb_writer.h"
 
 #include <string>
 
@@ -21,14 +22,15 @@ class RdbFile {
 
   // The new file survives a power cut once this returns. FailedPrecondition if another process is
   // writing it.
-  absl::Status Replace(backend::Snapshot& snapshot) const;
+  absl::Status Replace(backend::Snapshot& snapshot, const command::RdbContent& content = {}) const;
 
   // Removes what a killed process has left. The next save reports it if that is impossible.
   void RemoveUnfinished() const;
 
  private:
   std::string Beside(std::string_view suffix) const;
-  absl::Status WriteTo(const std::string& path, backend::Snapshot& snapshot) const;
+  absl::Status WriteTo(const std::string& path, backend::Snapshot& snapshot,
+                       const command::RdbContent& content) const;
 
   vfs::FileSystem& files_;
   const std::string path_;

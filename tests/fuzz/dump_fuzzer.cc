@@ -24,8 +24,7 @@ absl::Status StoreFuzzedParts(backend::Keyspace& keyspace, const DumpContent& co
   RdbInput input(content.bytes);
   ValueReader reader(input, content.dialect,
                      {.bytes_max = 500 * elements_max, .elements_max = elements_max});
-  // A hash that may have expiries must fit into one part.
-  if (!reader.Begin(input.Byte())) return absl::CancelledError();
+  NOKV_CHECK(reader.Begin(input.Byte()));
   for (ValuePart part; !reader.is_done();) {
     reader.ReadPart(&part);
     NOKV_CHECK(input.ok());
@@ -47,14 +46,14 @@ void FuzzDumpBytes(uint8_t choice, std::string_view content) {
   FakeKeyspace keyspace(clock);
   const absl::Status whole = StorePart(keyspace, {.key = "whole"}, reader.value());
   const absl::Status parts = StoreFuzzedParts(keyspace, *ContentOfDump(dump), 1 + choice / 2);
-  NOKV_CHECK(parts == whole || absl::IsCancelled(parts));
+  NOKV_CHECK(parts == whole);
   if (!whole.ok()) {
     NOKV_CHECK(IsContradiction(whole) && keyspace.Find(0, "whole").value() == nullptr);
     return;
   }
   NOKV_CHECK(!keyspace.HasLostRecords() && !keyspace.is_beyond_limits());
   const std::vector<std::string> elements = ElementsAt(keyspace, 0, "whole").value();
-  NOKV_CHECK(!parts.ok() || ElementsAt(keyspace, 0, "parts").value() == elements);
+  NOKV_CHECK(ElementsAt(keyspace, 0, "parts").value() == elements);
 }
 
 }  // namespace

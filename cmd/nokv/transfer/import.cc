@@ -179,6 +179,9 @@ void AddImportSources(CLI::App& command, ImportWords& words) {
       add_file("--from-tls-key", words.from_tls_key, "Key of --from-tls-cert")->needs(cert));
   command.add_flag("--follow", words.follows, "After the copy, apply the server's further changes")
       ->needs(from);
+  command.add_flag("--scan", words.scans, "Copy with SCAN and DUMP, without trying replication")
+      ->needs(from)
+      ->excludes("--follow");
   command
       .add_flag(
           "--finish", words.finishes,

@@ -21,6 +21,7 @@ struct ImportFlags : CommonFlags {
   std::string from_tls_cert;
   std::string from_tls_key;
   bool follows = false;
+  bool scans = false;
   bool finishes = false;  // Completes an interrupted `from` without its server.
   bool skips_unsupported = false;
   // PD's addresses, also if they come from --config. Empty if the target is `workdir`.

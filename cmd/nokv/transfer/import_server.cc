@@ -147,6 +147,7 @@ absl::StatusOr<backup::FollowResult> CopyWithProgress(const ImportFlags& flags,
   backup::FollowOptions options{
       .source = std::move(source),
       .follows = flags.follows,
+      .scans = flags.scans,
       .skips_unsupported = flags.skips_unsupported,
       .starts_over = flags.starts_over,
       .finishes_now = flags.finishes,
@@ -181,6 +182,7 @@ void PrintFollowResult(const ImportFlags& flags, const backup::FollowResult& res
     nlohmann::ordered_json line = {{"state", warning.empty() ? "complete" : "finished_early"},
                                    {"keys", result.keys},
                                    {"offset", result.offset}};
+    if (result.is_scanned) line["snapshot"] = false;
     if (!warning.empty()) line["warning"] = warning;
     PutUnsupported(line, unsupported);
     return PrintLine(JsonText(line, -1));
@@ -192,6 +194,7 @@ void PrintFollowResult(const ImportFlags& flags, const backup::FollowResult& res
                 ? "; the copy is complete, so you can switch over"
                 : "; the copy lacks only the content below, so check it and switch over";
   }
+  if (result.is_scanned) text += "; the copy is no snapshot: it may lack writes since its start";
   PrintLine(text);
   std::fflush(stdout);
   if (flags.finishes) std::fputs(fmt::format("WARNING: {}\n", warning).c_str(), stderr);

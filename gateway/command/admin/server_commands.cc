@@ -109,6 +109,10 @@ std::string WhyNot(const Host& host, std::string_view name, std::string_view val
     return is_always && host.config.durability == "L1" && !host.config.sync_writes ? kImmutable
                                                                                    : "";
   }
+  if (name == "rdb-dialect") {
+    const bool is_known = IsWord(value, "redis") || IsWord(value, "valkey");
+    return is_known ? "" : "argument(s) must be one of the following: redis, valkey";
+  }
   if (name == "dir" || name == "dbfilename") {  // Clients must not choose which file is written.
     return value == host.config.settings.find(name)->second ? "" : kImmutable;
   }

@@ -7,6 +7,7 @@
 #include "gateway/types/members.h"
 
 #include <algorithm>
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -277,8 +278,9 @@ absl::StatusOr<std::vector<FoundPlace>> FindPlaces(Call& call, const SortedSet& 
   return found;
 }
 
-// Sorts the places if the query needs an order, and drops those beyond COUNT.
-void Arrange(const GeoQuery& query, std::vector<FoundPlace>* places) {
+// Sorts the places if the query needs an order, and drops those beyond COUNT. Returns true if a
+// dropped place is as far away as a kept one, within the rounding of another machine.
+bool Arrange(const GeoQuery& query, std::vector<FoundPlace>* places) {
   using Order = GeoQuery::Order;
   const bool needs_nearest = query.count > 0 && !query.takes_any;
   if (query.order == Order::kFarthestFirst) {
@@ -291,7 +293,11 @@ void Arrange(const GeoQuery& query, std::vector<FoundPlace>* places) {
     });
   }
   const auto count = static_cast<size_t>(query.count);
-  if (count > 0 && places->size() > count) places->resize(count);
+  if (count == 0 || places->size() <= count) return false;
+  constexpr double kRoundingMeters = 1e-7;
+  const double gap = std::abs((*places)[count].distance - (*places)[count - 1].distance);
+  places->resize(count);
+  return gap * query.meters_per_unit < kRoundingMeters;
 }
 
 absl::Status AnswerPlaces(Call& call, const GeoQuery& query,
@@ -323,7 +329,7 @@ absl::Status RunGeoQuery(Call& call, std::string_view key, Read read) {
   if (set->size() > 0) {
     ASSIGN_OR_RETURN(places, FindPlaces(call, *set, *query));
   }
-  Arrange(*query, &places);
+  call.has_broken_tie = Arrange(*query, &places);
   if (!query->target) return AnswerPlaces(call, *query, places);
   std::vector<types::Scored> elements;
   elements.reserve(places.size());

@@ -38,6 +38,7 @@ Configuration::Configuration()
           {"notify-keyspace-events", ""},
           {"port", "6380"},
           {"proto-max-bulk-len", "536870912"},
+          {"rdb-dialect", "redis"},
           {"save", ""},
           {"set-max-intset-entries", "512"},
           {"set-max-listpack-entries", "128"},

@@ -15,6 +15,9 @@ namespace nokv::command {
 struct Configuration {
   Configuration();
 
+  // The format of hashes with expiring fields in dumps and RDB files.
+  const std::string& rdb_dialect() const { return settings.at("rdb-dialect"); }
+
   // Idle time after which TCP keepalive probes a connection; 0 means never.
   int keepalive_seconds() const;
 

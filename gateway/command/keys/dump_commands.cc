@@ -169,8 +169,13 @@ absl::StatusOr<std::string> DumpObject(Call& call, std::string_view key,
     case backend::ObjectType::kSortedSet:
       return finish(
           WriteSortedSet(types::SortedSet(call.keyspace, call.database, key, &object), out));
-    case backend::ObjectType::kHash:
-      return finish(WriteHash(types::Hash(call.keyspace, call.database, key, &object), out));
+    case backend::ObjectType::kHash: {
+      const types::Hash hash(call.keyspace, call.database, key, &object);
+      const RdbDialect dialect = DialectNamed(call.host.config.rdb_dialect());
+      RETURN_IF_ERROR(WriteHash(hash, dialect, out));
+      return std::move(out).Finish(hash.has_expiring_fields() ? VersionForFieldExpiry(dialect)
+                                                              : kRdbVersion);
+    }
     case backend::ObjectType::kStream: {
       ASSIGN_OR_RETURN(types::Stream stream,
                        types::Stream::Open(call.keyspace, call.database, key, &object));

@@ -72,7 +72,7 @@ absl::Status AddValues(Call& call, std::span<const std::string_view> keys, bool 
     ASSIGN_OR_RETURN(value.stamp, call.keyspace.Stamp(call.database, key));
     if (object != nullptr) {
       const uint64_t now_ms = call.keyspace.now_ms();
-      const uint64_t expiry_ms = object->expiry_ms;
+      const uint64_t expiry_ms = object->key_expiry_ms();
       if (expiry_ms != 0) value.lifetime_ms = std::max(expiry_ms, now_ms + 1) - now_ms;
       ASSIGN_OR_RETURN(value.dump, DumpObject(call, key, *object));
     }

@@ -245,6 +245,11 @@ absl::StatusOr<bool> SortElements(Call& call, const SortOptions& options,
     return std::pair(low.number, low.element) < std::pair(high.number, high.element);
   };
   std::stable_sort(weighed.begin(), weighed.end(), is_before);
+  const auto is_tie = [&](const Weighed& a, const Weighed& b) {
+    return a.text == b.text && a.element != b.element;
+  };
+  call.has_broken_tie = options.is_alpha && options.by &&
+                        std::adjacent_find(weighed.begin(), weighed.end(), is_tie) != weighed.end();
   for (size_t i = 0; i < weighed.size(); ++i) (*elements)[i] = weighed[i].element;
   return true;
 }

@@ -3,6 +3,7 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/resp/integer.h"
 #include "gateway/text/words.h"
+#include "gateway/types/hash.h"
 #include "ops/import/follow/source_link.h"
 
 #include <algorithm>
@@ -182,12 +183,22 @@ absl::StatusOr<bool> CommandApplier::IsClientsWrite(Words words, backend::Keyspa
   constexpr uint64_t kClockDifferenceMs = 1000;
   ASSIGN_OR_RETURN(const auto skipped, parts_.skipped.Find(database, words[1]));
   if (skipped || !HasDatabase(database)) return false;
-  if (!deletes || words.size() > 2) return true;
+  if (deletes && words.size() > 2) return true;
+  const auto lives_on = [&](uint64_t expiry_ms) {
+    return expiry_ms == 0 || expiry_ms > parts_.runner.real_time_ms() + kClockDifferenceMs;
+  };
   ASSIGN_OR_RETURN(const backend::Object* const object,
                    keyspace.Find(static_cast<int>(database), words[1]));
-  return object != nullptr &&
-         (object->expiry_ms == 0 ||
-          object->expiry_ms > parts_.runner.real_time_ms() + kClockDifferenceMs);
+  if (deletes) return object != nullptr && lives_on(object->expiry_ms);
+  if (object == nullptr || !object->fields) return true;
+  std::vector<types::FieldRead> fields;
+  for (const std::string_view name : words.subspan(2)) {
+    fields.push_back({.name = name, .wants_value = false});
+  }
+  RETURN_IF_ERROR(types::Hash(keyspace, static_cast<int>(database), words[1], object).Read(fields));
+  return std::any_of(fields.begin(), fields.end(), [&](const types::FieldRead& field) {
+    return field.is_found && lives_on(field.expiry_ms);
+  });
 }
 
 }  // namespace nokv::backup

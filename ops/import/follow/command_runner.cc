@@ -1,6 +1,7 @@
 #include "ops/import/follow/command_runner.h"
 
 #include "gateway/resp/writer.h"
+#include "gateway/text/words.h"
 
 namespace nokv::backup {
 
@@ -35,6 +36,10 @@ absl::Status CommandRunner::Run(Words words, uint64_t time_ms) {
   backend_.set_shown_time_ms(time_ms);
   absl::Status status = command::Dispatch(call);
   backend_.set_shown_time_ms(0);
+  if (status.ok() && call.has_broken_tie) {
+    return UnimplementedError("results of {} with ties, which the source may break in another way",
+                              command::Uppered(words[0]));
+  }
   if (!status.ok() || !reply_.starts_with('-')) return status;
   return InvalidArgumentError("{}", std::string_view(reply_).substr(1, reply_.find('\r') - 1));
 }

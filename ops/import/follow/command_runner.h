@@ -39,6 +39,7 @@ class CommandRunner {
 
   // InvalidArgument with the text of an error reply. Words that the command stores must stay valid
   // until the batch ends. Unless `time_ms` is 0, the command gets it as the present time.
+  // Unimplemented if the source may have got another result.
   absl::Status Run(Words words, uint64_t time_ms = 0);
 
   absl::Status Run(std::initializer_list<std::string_view> words) {

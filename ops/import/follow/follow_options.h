@@ -44,6 +44,7 @@ struct FollowOptions {
   Options database = {};
   std::optional<ClusterTarget> cluster = {};
   bool follows = false;
+  bool scans = false;  // Uses SCAN and DUMP without trying PSYNC. Excludes `follows`.
   bool skips_unsupported = false;
   bool starts_over = false;   // Ignores what an earlier run has copied.
   bool finishes_now = false;  // Completes what an earlier run has copied, without the source.
@@ -64,6 +65,7 @@ struct FollowResult {
   uint64_t offset = 0;
   // The source got writes after the user had asked for the end. So it may have got more since.
   bool source_was_written = false;
+  bool is_scanned = false;  // The copy is no snapshot, and `offset` means nothing.
 };
 
 // Lets other tasks run, or else sleeps briefly.

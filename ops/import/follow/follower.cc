@@ -319,6 +319,7 @@ absl::StatusOr<FollowResult> Follower::Finish() {
   for (size_t i = 0; i < feeds_.size(); ++i) {
     result.source_was_written |= feeds_[i].IsLate(replica_->last_write_offset(i));
   }
+  for (const Position& each : replica_->positions()) result.is_scanned |= each.id == kScanId;
   feeds_.clear();
   StartShipping();
   replica_.reset();

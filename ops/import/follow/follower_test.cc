@@ -167,10 +167,14 @@ TEST_CASE("a copy with a growing lag soon counts as behind", "[follow]") {
 }
 
 TEST_CASE("writes after the signal are reported, but expiries are not", "[follow]") {
-  const auto [line, is_write] = GENERATE(table<std::string, bool>(
-      {{"INCR a", true}, {"DEL base", true}, {"DEL old", false}, {"PING", false}}));
+  const auto [line, is_write] = GENERATE(table<std::string, bool>({{"INCR a", true},
+                                                                   {"DEL base", true},
+                                                                   {"DEL old", false},
+                                                                   {"HDEL h old", false},
+                                                                   {"HDEL h old kept", true},
+                                                                   {"PING", false}}));
   Import copy;
-  copy.redis.Write({"SET old 1 PXAT 1000"});
+  copy.redis.Write({"SET old 1 PXAT 1000", "HSET h kept 1", "HSETEX h PXAT 1000 FIELDS 1 old 1"});
   copy.tick = [&, words = line, at = uint64_t{0}]() mutable {
     if (!copy.is_cancelled) at = copy.clock.MonotonicNanos() + 700'000'000;
     if (copy.clock.MonotonicNanos() < at) return;
@@ -225,7 +229,7 @@ TEST_CASE("commands of newer servers are translated", "[follow]") {
 
 TEST_CASE("unsupported content fails the import, or its keys stay out", "[follow]") {
   Import copy;
-  copy.redis.Write({"HSET h f 1",         "HPEXPIREAT h 5 FIELDS 1 f",
+  copy.redis.Write({"HSET h f 1",         "HFUTURE h f",
                     "HSET h g 2",         "RENAME h moved",
                     "SET h plain",        "JSON.SET replaced $ 1",
                     "SET replaced 2",     "JSON.SET gone $ 1",
@@ -236,7 +240,7 @@ TEST_CASE("unsupported content fails the import, or its keys stay out", "[follow
                     "SET removed 1",      "DEL removed",
                     "COPY high low DB 0", "SELECT 18",
                     "SET flushed 1",      "FLUSHDB"});
-  REQUIRE_THAT(ErrorOf(copy.Run()), Contains("hash fields with their own expiry"));
+  REQUIRE_THAT(ErrorOf(copy.Run()), Contains("the command HFUTURE"));
   REQUIRE(copy.unsupported.kinds().begin()->second.first_keys.at(0).name == "h");
   REQUIRE_FALSE(copy.is_open());
 
@@ -246,7 +250,7 @@ TEST_CASE("unsupported content fails the import, or its keys stay out", "[follow
   for (const auto& [what, kind] : copy.unsupported.kinds()) {
     for (const auto& key : kind.first_keys) names += fmt::format("{}:{} ", key.database, key.name);
   }
-  REQUIRE(names == "0:moved 0:low 17:high 20:far 0:text ");
+  REQUIRE(names == "0:low 17:high 20:far 0:moved 0:text ");
   REQUIRE(copy.Get("h") + copy.Get("replaced") + copy.Get("gone") == "plain23");
   for (const char* key : {"moved", "base", "text", "far", "low"}) {
     REQUIRE(copy.Get(key) == "absent");
@@ -282,13 +286,42 @@ TEST_CASE("a stream that may differ from the source is named, and kept", "[follo
 
 TEST_CASE("SORT doesn't store a result that lacks the values of skipped keys", "[follow]") {
   Import copy;
-  copy.redis.Write({"RPUSH ids 1", "SORT ids GET h*->f STORE before", "HSET h1 f 1",
-                    "HPEXPIREAT h1 5 FIELDS 1 f", "SORT ids GET h*->f STORE after",
-                    "SORT ids BY nosort GET # STORE plain"});
+  copy.redis.Write({"RPUSH ids 1", "SORT ids GET h*->f STORE before", "HSET h1 f 1", "HFUTURE h1 f",
+                    "SORT ids GET h*->f STORE after", "SORT ids BY nosort GET # STORE plain"});
   REQUIRE_OK(copy.Run(Skip).status());
   REQUIRE(copy.unsupported.count() == 2);
   REQUIRE(copy.Get("after") == "absent");
   for (const char* key : {"ids", "before", "plain"}) REQUIRE(copy.Get(key) != "absent");
+}
+
+TEST_CASE("only the source lets fields expire", "[follow]") {
+  Import copy;
+  copy.redis.Write({"HSETEX h FNX FIELDS 2 f late fields 2 PXAT 1000",
+                    "HPEXPIREAT h 2000 FIELDS 1 f GT", "HSETEX h XX KEEPTTL FIELDS 1 fields 3",
+                    "HPERSIST h FIELDS 2 f fields"});
+  REQUIRE_OK(copy.Run().status());
+  REQUIRE_THAT(copy.Get("h"), Contains("late"));
+}
+
+TEST_CASE("a result that the command doesn't determine is named", "[follow]") {
+  const auto [line, what] = GENERATE(table<std::string, std::string>({
+      {"GEOSEARCHSTORE out z FROMLONLAT 1 1 BYRADIUS 900 km COUNT 1", "ties"},
+      {"GEORADIUSBYMEMBER z a 900 km DESC COUNT 2 STOREDIST out", "ties"},
+      {"GEORADIUS z 1 1 900 km COUNT 2 STORE out", ""},
+      {"SORT z BY w* ALPHA STORE out", "ties"},
+      {"SORT z BY w* STORE out", ""},
+      {"ZRANGESTORE out z [b + BYLEX", "BYLEX"},
+      {"ZRANGESTORE out z - + BYLEX", ""},
+  }));
+  CAPTURE(line);
+  Import copy;
+  copy.redis.Write({"GEOADD z 1 1 a 1 1 b 2 2 c", line, "RENAME out result"});
+  REQUIRE(copy.Run().ok() == what.empty());
+  if (what.empty()) return;
+  REQUIRE_OK(copy.Run(Skip).status());
+  REQUIRE(copy.unsupported.count() == 1);
+  REQUIRE_THAT(copy.unsupported.kinds().begin()->first, Contains(what));
+  REQUIRE(copy.unsupported.kinds().begin()->second.first_keys.at(0).name == "result");
 }
 
 TEST_CASE("a block that is too large asks for a new full copy", "[follow]") {

@@ -26,6 +26,7 @@ Receiver::Receiver(const FollowOptions& options, std::optional<Position> positio
                    const std::string& spool_directory, Progress& progress)
     : options_(options),
       name_(options.source.Name()),
+      scan_directory_(vfs::JoinPath(spool_directory, "scan")),
       progress_(progress),
       spool_(options.files, spool_directory, options.spool_piece_bytes),
       position_(std::move(position)),
@@ -70,6 +71,7 @@ absl::Status Receiver::Recover(const absl::Status& failure) {
 }
 
 absl::Status Receiver::Connect() {
+  scan_.reset();
   if (options_.clock.MonotonicNanos() < next_attempt_nanos_) {
     options_.clock.SleepFor(kReceiverPause);
     return absl::OkStatus();
@@ -85,6 +87,10 @@ absl::Status Receiver::Connect() {
     position_.reset();  // Without the source's offset, only a full copy has a known end.
   } else {
     return info.status();
+  }
+  if (options_.scans) {
+    BeginScan();
+    return absl::OkStatus();
   }
   // A server may refuse these options. Sentinel can't reach port 0, and so never promotes us.
   // Valkey sends its newer RDB format only to replicas that name a version which reads it.
@@ -125,13 +131,8 @@ absl::Status Receiver::Receive() {
     next_ack_nanos_ = options_.clock.MonotonicNanos() + kAckPeriodNanos;
     RETURN_IF_ERROR(link_->Send({"REPLCONF", "ACK", "0"}));
   }
-  if (!spool_.has_room()) {
-    if (!std::exchange(has_said_full_, true)) {
-      progress_.Say("the disk has little space, so the source must keep its changes for us");
-    }
-    options_.clock.SleepFor(kReceiverPause);
-    return absl::OkStatus();
-  }
+  if (WaitsForRoom()) return absl::OkStatus();
+  if (scan_) return ContinueScan();
   RETURN_IF_ERROR(link_->Fill());
   while (true) {
     ASSIGN_OR_RETURN(const bool may_have_more, TakeSome());
@@ -139,8 +140,57 @@ absl::Status Receiver::Receive() {
   }
 }
 
+bool Receiver::WaitsForRoom() {
+  if (spool_.has_room()) return false;
+  if (!std::exchange(has_said_full_, true)) {
+    progress_.Say("the disk has little space, so the source must keep its changes for us");
+  }
+  options_.clock.SleepFor(kReceiverPause);
+  return true;
+}
+
+void Receiver::BeginScan() {
+  progress_.Say(fmt::format("copying {} with SCAN and DUMP; such a copy is no snapshot", name_));
+  const auto sink = [this](std::string_view bytes) {
+    while (WaitsForRoom()) {
+      if (repeater_.is_stopped().load()) return absl::CancelledError("the import has ended");
+    }
+    spool_.AddBytes(bytes);
+    received_file_bytes_ += bytes.size();
+    return absl::OkStatus();
+  };
+  scan_.emplace(ScanCopy::Parts{.link = *link_,
+                                .name = name_,
+                                .clock = options_.clock,
+                                .progress = progress_,
+                                .files = options_.files,
+                                .directory = scan_directory_,
+                                .sink = sink});
+  BeginFile({.id = std::string(kScanId)});
+  was_accepted_ = true;
+  is_connected_.store(true);
+}
+
+absl::Status Receiver::ContinueScan() {
+  ASSIGN_OR_RETURN(const bool has_more, scan_->Step());
+  if (has_more) return absl::OkStatus();
+  scan_.reset();
+  EndFile();
+  return absl::OkStatus();
+}
+
+void Receiver::BeginFile(Position position) {
+  position_.reset();
+  file_bytes_.store(0);
+  received_file_bytes_ = 0;
+  spool_.Clear();
+  spool_.AddEvent({.kind = Piece::Kind::kFileBegins, .id = position.id, .offset = position.offset});
+  file_position_ = std::move(position);
+  expected_ = Expected::kFileHead;
+}
+
 absl::StatusOr<bool> Receiver::TakeSome() {
-  if (expected_ == Expected::kNothing) return false;
+  if (expected_ == Expected::kNothing || scan_) return false;
   if (expected_ == Expected::kFile) return TakeFileBytes();
   if (expected_ == Expected::kCommands) {
     const std::string_view bytes = link_->buffered();
@@ -165,6 +215,9 @@ absl::Status Receiver::TakeReply(std::string_view line) {
     spool_.AddEvent(
         {.kind = Piece::Kind::kContinues, .id = position_->id, .offset = source_offset_});
     expected_ = Expected::kCommands;
+  } else if (!options_.follows && absl::IsFailedPrecondition(link_->Refusal("PSYNC", line))) {
+    progress_.Say(fmt::format("{} has refused PSYNC: {}", name_, Printable(line.substr(1))));
+    BeginScan();
   } else {
     const std::string_view digits = rest.substr(std::min(rest.size(), kReplicationIdBytes + 1));
     const int64_t offset = resp::ParseInteger(digits).value_or(-1);
@@ -178,12 +231,7 @@ absl::Status Receiver::TakeReply(std::string_view line) {
           "{} no longer has the changes that we lack, so a new full copy begins; to avoid this, {}",
           name_, kBufferAdvice));
     }
-    position_.reset();
-    file_position_ = {.id = id, .offset = static_cast<uint64_t>(offset)};
-    file_bytes_.store(0);
-    spool_.Clear();
-    spool_.AddEvent({.kind = Piece::Kind::kFileBegins, .id = id, .offset = file_position_.offset});
-    expected_ = Expected::kFileHead;
+    BeginFile({.id = id, .offset = static_cast<uint64_t>(offset)});
   }
   was_accepted_ = true;
   last_cause_.clear();
@@ -203,7 +251,6 @@ absl::Status Receiver::TakeFileHead(std::string_view line) {
     if (size <= 0) return link_->Refusal("PSYNC", line);
     file_bytes_.store(static_cast<uint64_t>(size));
   }
-  received_file_bytes_ = 0;
   expected_ = Expected::kFile;
   return absl::OkStatus();
 }
@@ -226,12 +273,15 @@ bool Receiver::TakeFileBytes() {
   spool_.AddBytes(bytes.substr(0, size));
   received_file_bytes_ += size;
   link_->Consume(is_last ? size + end_mark_.size() : size);
-  if (!is_last) return false;
+  if (is_last) EndFile();
+  return is_last;
+}
+
+void Receiver::EndFile() {
   file_bytes_.store(received_file_bytes_);
   spool_.AddEvent({.kind = Piece::Kind::kFileEnds});
   position_ = file_position_;
   expected_ = options_.follows ? Expected::kCommands : Expected::kNothing;
-  return true;
 }
 
 }  // namespace nokv::backup

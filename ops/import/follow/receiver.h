@@ -1,5 +1,6 @@
 // Acts as a replica of the source: receives its RDB file and its commands into a spool, in the
 // background. After a broken connection it asks for the commands from the last byte received.
+// If the source accepts no replicas, the file comes from a ScanCopy.
 //
 // Thread-safety: safe.
 #pragma once
@@ -8,6 +9,7 @@
 #include "ops/import/follow/follow_options.h"
 #include "ops/import/follow/records.h"
 #include "ops/import/follow/repeater.h"
+#include "ops/import/follow/scan_copy.h"
 #include "ops/import/follow/spool.h"
 
 #include <atomic>
@@ -47,17 +49,24 @@ class Receiver {
   absl::Status Receive();
   absl::StatusOr<bool> TakeSome();
   absl::Status TakeReply(std::string_view line);
+  void BeginFile(Position position);
+  void EndFile();
+  void BeginScan();
+  absl::Status ContinueScan();
+  bool WaitsForRoom();
   absl::Status TakeFileHead(std::string_view line);
   bool TakeFileBytes();
   absl::Status Recover(const absl::Status& failure);
 
   const FollowOptions& options_;
   const std::string name_;
+  const std::string scan_directory_;
   Progress& progress_;
   Spool spool_;
 
   // Only the steps use these.
   std::unique_ptr<SourceLink> link_;
+  std::optional<ScanCopy> scan_;  // Uses `link_`.
   Expected expected_ = Expected::kReply;
   std::optional<Position> position_;  // After the last byte received.
   Position file_position_;

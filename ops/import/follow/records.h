@@ -29,6 +29,7 @@ namespace nokv::backup {
 
 inline constexpr std::string_view kFollowFamily = "import";
 inline constexpr std::string_view kPositionKey = "p";
+inline constexpr std::string_view kScanId = "scan";  // The ID of a copy by SCAN and DUMP.
 inline constexpr char kSkippedKeySpace = 's';
 inline constexpr char kKeptKeySpace = 'k';
 inline constexpr char kSkippedContentSpace = 'u';

@@ -10,8 +10,8 @@ namespace {
 
 constexpr size_t kReceivedBytesMax = 256 << 10;
 constexpr size_t kReplyLineBytesMax = 4096;
-constexpr int64_t kInfoBytesMax = 4 << 20;
-constexpr uint64_t kSilentSecondsMax = 60;  // The default of repl-timeout.
+constexpr int64_t kReplyTextBytesMax = 512 << 20;  // The longest key of Redis.
+constexpr uint64_t kSilentSecondsMax = 60;         // The default of repl-timeout.
 
 std::string_view FieldOfInfo(std::string_view info, std::string_view name) {
   const size_t found = info.find(fmt::format("\n{}:", name));
@@ -107,6 +107,10 @@ absl::Status SourceLink::Send(std::initializer_list<std::string_view> words) {
 
 absl::StatusOr<std::string> SourceLink::Ask(std::initializer_list<std::string_view> words) {
   RETURN_IF_ERROR(Send(words));
+  return AwaitLine();
+}
+
+absl::StatusOr<std::string> SourceLink::AwaitLine() {
   while (true) {
     ASSIGN_OR_RETURN(std::optional<std::string> line, TakeLine());
     if (line) return *std::move(line);
@@ -118,12 +122,19 @@ absl::StatusOr<std::string> SourceLink::AskText(std::string_view command,
                                                 std::string_view argument) {
   ASSIGN_OR_RETURN(const std::string line, Ask({command, argument}));
   if (!line.starts_with('$')) return Refusal(command, line);
-  const int64_t length = resp::ParseInteger(std::string_view(line).substr(1)).value_or(-1);
-  if (length < 0 || length > kInfoBytesMax) return NoRedis();
-  const size_t bytes = static_cast<size_t>(length) + 2;
+  return TakeText(resp::ParseInteger(std::string_view(line).substr(1)).value_or(-1));
+}
+
+absl::StatusOr<std::string_view> SourceLink::Await(size_t bytes) {
   while (buffer_.size() < bytes) RETURN_IF_ERROR(Fill());
-  std::string text = buffer_.substr(0, bytes);
-  Consume(bytes);
+  return buffered().substr(0, bytes);
+}
+
+absl::StatusOr<std::string> SourceLink::TakeText(int64_t length) {
+  if (length < 0 || length > kReplyTextBytesMax) return NoRedis();
+  ASSIGN_OR_RETURN(const std::string_view bytes, Await(static_cast<size_t>(length) + 2));
+  std::string text(bytes.substr(0, bytes.size() - 2));
+  Consume(bytes.size());
   return text;
 }
 
@@ -145,8 +156,9 @@ absl::Status SourceLink::Refusal(std::string_view command, std::string_view line
     return PermissionDeniedError("{} has refused the connection: {}", address_.Name(), text);
   }
   return FailedPreconditionError(
-      "{} has refused {}: {}\nuse a user with the permissions +info +replconf +psync; if the "
-      "server accepts no replicas, import its RDB file with --rdb",
+      "{} has refused {}: {}\n--follow needs a server that accepts replicas, and a user with the "
+      "permissions +info +replconf +psync; otherwise stop the application's writes, and import "
+      "without --follow, which can use SCAN and DUMP",
       address_.Name(), command, text);
 }
 

@@ -50,6 +50,16 @@ class SourceLink {
 
   absl::Status Send(std::initializer_list<std::string_view> words);
 
+  absl::Status SendEncoded(std::string_view commands) { return connection_->Send(commands); }
+
+  absl::StatusOr<std::string> AwaitLine();
+
+  // Returns the next `bytes` bytes, which stay in the buffer.
+  absl::StatusOr<std::string_view> Await(size_t bytes);
+
+  // Removes a string whose length has been read, and the line end after it.
+  absl::StatusOr<std::string> TakeText(int64_t length);
+
   // Returns the first line of the reply, which may be an error.
   absl::StatusOr<std::string> Ask(std::initializer_list<std::string_view> words);
 

@@ -47,12 +47,24 @@ absl::Status RunAtRealTime(CommandRunner& runner, Words words) {
   return runner.Run(words, runner.real_time_ms());
 }
 
-absl::Status RefuseFieldExpiry(CommandRunner&, Words) {
-  return UnimplementedError("hash fields with their own expiry");
+// Redis and Valkey send absolute times instead. At the real time, other fields would expire early.
+absl::Status RefuseRelativeExpiry(CommandRunner&, Words) {
+  return UnimplementedError("relative expiries of hash fields");
 }
 
+// A node of a cluster sends RESTORE-ASKING for a key that has moved to it. The command can't run at
+// the real time, because it would leave out the fields of a hash that have expired by then.
 absl::Status TranslateRestore(CommandRunner& runner, Words words) {
-  return HasWordFrom(words, 4, "absttl") ? runner.Run(words) : RunAtRealTime(runner, words);
+  std::vector<std::string_view> plain(words.begin(), words.end());
+  plain[0] = "restore";
+  const int64_t lifetime_ms = resp::ParseInteger(words[2]).value_or(0);
+  const std::string expiry =
+      std::to_string(runner.real_time_ms() + static_cast<uint64_t>(lifetime_ms));
+  if (lifetime_ms > 0 && !HasWordFrom(words, 4, "absttl")) {
+    plain[2] = expiry;
+    plain.emplace_back("absttl");
+  }
+  return runner.Run(plain);
 }
 
 absl::Status SetWithOptions(CommandRunner& runner, Words key_and_value, Words options) {
@@ -88,20 +100,40 @@ absl::Status TranslateDelete(CommandRunner& runner, Words words) {
   return runner.Run({"del", words[1]});
 }
 
-// HGETDEL key FIELDS count field...
-// HSETEX key options FIELDS count (field value)...
+// HSETEX key options FIELDS count (field value)... options
+// HPEXPIREAT key time options FIELDS count field... options
 absl::Status TranslateFields(CommandRunner& runner, Words words) {
   const bool sets = IsWord(words[0], "hsetex");
-  std::vector<std::string_view> plain = {sets ? "hset" : "hdel", words[1]};
+  std::vector<std::string_view> plain = {words[0], words[1]};
+  Words fields;
   for (size_t i = 2; i < words.size(); ++i) {
-    if (IsOneOf(words[i], {"ex", "px", "exat", "pxat"})) return RefuseFieldExpiry(runner, words);
-    if (IsOneOf(words[i], {"nx", "xx", "fnx", "fxx", "keepttl"})) continue;
-    const Words fields = CountedWords(words, i + 1, sets ? 2 : 1);
-    if (!IsWord(words[i], "fields") || fields.empty()) return SyntaxFailure();
-    plain.insert(plain.end(), fields.begin(), fields.end());
-    i += 1 + fields.size();
+    if (IsWord(words[i], "fields") && i + 1 < words.size()) {
+      fields = words.subspan(i, 2 + CountedWords(words, i + 1, sets ? 2 : 1).size());
+      i += fields.size() - 1;
+    } else if (!sets || !IsOneOf(words[i], {"nx", "xx", "fnx", "fxx"})) {
+      if (IsOneOf(words[i], {"ex", "px"})) return RefuseRelativeExpiry(runner, words);
+      plain.push_back(words[i]);
+    }
   }
+  plain.insert(plain.end(), fields.begin(), fields.end());
   return runner.Run(plain);
+}
+
+// ZREMRANGEBYLEX key min max
+// ZRANGESTORE target key min max options
+// If the scores differ, a range of members depends on the random levels of Redis's skip list.
+absl::Status TranslateLexRange(CommandRunner& runner, Words words) {
+  const bool stores = IsWord(words[0], "zrangestore");
+  const Words range = words.subspan(stores ? 2 : 1);
+  const bool is_unbounded = IsOneOf(range[1], {"-", "+"}) && IsOneOf(range[2], {"-", "+"});
+  if (is_unbounded || (stores && !HasWordFrom(words, 5, "bylex"))) return runner.Run(words);
+  ASSIGN_OR_RETURN(const backend::Object* const object,
+                   runner.Find(range[0], ObjectType::kSortedSet));
+  if (object == nullptr) return runner.Run(words);
+  const auto [lowest, highest] =
+      types::SortedSet(runner.keyspace(), runner.database(), range[0], object).ScoreLimits();
+  if (lowest == highest) return runner.Run(words);
+  return UnimplementedError("results of BYLEX with different scores, which Redis leaves open");
 }
 
 // BITOP DIFF | DIFF1 | ANDOR | ONE target source...
@@ -200,17 +232,16 @@ constexpr Translation kTranslations[] = {
     {"delex", 2, TranslateDelete},
     {"delifeq", 2, TranslateDelete},
     {"expire", 3, RunAtRealTime},
-    {"hexpire", 2, RefuseFieldExpiry},
-    {"hexpireat", 2, RefuseFieldExpiry},
-    {"hgetdel", 2, TranslateFields},
-    {"hpersist", 2, ChangeNothing},
-    {"hpexpire", 2, RefuseFieldExpiry},
-    {"hpexpireat", 2, RefuseFieldExpiry},
+    {"hexpire", 2, RefuseRelativeExpiry},
+    {"hgetex", 2, TranslateFields},
+    {"hpexpire", 2, RefuseRelativeExpiry},
+    {"hpexpireat", 2, TranslateFields},
     {"hsetex", 2, TranslateFields},
     {"msetex", 2, TranslateMSetEx},
     {"pexpire", 3, RunAtRealTime},
     {"psetex", 4, RunAtRealTime},
     {"restore", 4, TranslateRestore},
+    {"restore-asking", 4, TranslateRestore},
     {"setex", 4, RunAtRealTime},
     {"xackdel", 3, TranslateXAckDel},
     {"xadd", 3, TranslateXAddOrXTrim},
@@ -222,6 +253,8 @@ constexpr Translation kTranslations[] = {
     {"xnack", 7, TranslateXNack},
     {"xtrim", 3, TranslateXAddOrXTrim},
     {"zinterstore", 3, TranslateAggregate},
+    {"zrangestore", 5, TranslateLexRange},
+    {"zremrangebylex", 4, TranslateLexRange},
     {"zunionstore", 3, TranslateAggregate},
 };
 

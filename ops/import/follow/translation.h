@@ -1,6 +1,7 @@
-// Does what a command from a master has done there, with the gateway's commands of Redis 7.0.
+// Does what a command from a master has done there, with the gateway's commands.
 //
-// A master sends a conditional command only if the condition held. So conditions are dropped.
+// A master sends a conditional command only if the condition held. So conditions are dropped,
+// except for those of HPEXPIREAT, which apply to each field.
 //
 // Thread-safety: as CommandRunner.
 #pragma once

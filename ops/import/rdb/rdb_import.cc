@@ -133,6 +133,7 @@ class RdbImport {
   command::ValuePart part_;
   std::string object_key_;
   uint64_t unreported_bytes_ = 0;  // Bytes of records.
+  uint64_t file_time_ms_ = 0;
   uint64_t unsupported_count_ = 0;
   ImportReport report_;
 };
@@ -178,12 +179,13 @@ void RdbImport::NoteUnsupported(std::string_view what, const RdbItem& item) {
 
 void RdbImport::TakeProperty(const RdbItem& item) {
   if (item.key == "repl-stream-db") report_.stream_databases.back() = NumberOfProperty(item.text);
+  if (item.key == kMissingProperty) NoteUnsupported(item.text, {});
   // Commands follow such a snapshot, in the same file or in others.
   if ((item.key == "aof-base" || item.key == "aof-preamble") && item.text != "0") {
     NoteUnsupported(kAppendOnlyFile, {});
   }
   // The time seeds the index of a large sorted set. The file's time gives the same rows each time.
-  if (item.key == "ctime") keyspace_.set_now_ms(NumberOfProperty(item.text) * 1000);
+  if (item.key == "ctime") file_time_ms_ = NumberOfProperty(item.text) * 1000;
 }
 
 void RdbImport::TakeLibrary(const RdbItem& item) {
@@ -209,7 +211,7 @@ absl::Status RdbImport::TakeKey(const RdbItem& item, command::RdbReader& reader)
   backend::Object* const object = keyspace_.object();
   if (object == nullptr && !has_expired) --report_.keys;  // Redis skips empty collections too.
   if (object != nullptr && (!has_expired || object->collection)) {
-    object->expiry_ms = item.expiry_ms;
+    object->SetKeyExpiry(item.expiry_ms);
     RETURN_IF_ERROR(AddObject(static_cast<int>(item.database), item.key, *object));
   }
   return keyspace_.EndValue(RecordSink());
@@ -218,6 +220,8 @@ absl::Status RdbImport::TakeKey(const RdbItem& item, command::RdbReader& reader)
 absl::Status RdbImport::BuildValue(const RdbItem& item, command::RdbReader& reader) {
   const command::PartTarget target{.database = static_cast<int>(item.database), .key = item.key};
   keyspace_.BeginValue(item.type);
+  // Expired fields stay, because the source's later commands may need them. A gateway removes them.
+  keyspace_.set_now_ms(item.type == backend::ObjectType::kHash ? 0 : file_time_ms_);
   while (true) {
     RETURN_IF_ERROR(reader.ReadPart(&part_));
     if (const absl::Status status = command::StorePart(keyspace_, target, part_); !status.ok()) {

@@ -30,6 +30,9 @@ struct ImportedFile {
       {};  // If set, it can end the import.
 };
 
+// A property of a file from SCAN and DUMP. Its text names content that the source has withheld.
+inline constexpr std::string_view kMissingProperty = "nokv-missing";
+
 struct ImportOptions {
   // The database goes to a cluster later, so its records must keep a cluster's limits.
   bool is_for_cluster = false;

@@ -35,7 +35,7 @@ class Unsupported {
 
   explicit Unsupported(Listener listener = {}) : listener_(std::move(listener)) {}
 
-  // `what` is for people, such as "hash fields with their own expiry".
+  // `what` is for people, such as "keys that are too long".
   void Add(std::string_view what, const std::optional<Key>& key);
 
   uint64_t count() const { return count_; }  // The sum over all kinds.

@@ -47,6 +47,22 @@ def newer_stream_write(rng):
          "if #id > 3 and id >= '1-25' then redis.call('DEL', KEYS[1]) end", 1, key]])
 
 
+def field_write(rng):
+    key, other = (f"fields:{rng.randrange(4)}" for _ in range(2))
+    a, b = (f"name{rng.randrange(6)}" for _ in range(2))
+    seconds = 10 ** 8 + rng.randrange(1000)
+    condition = rng.choice([[], ["NX"], ["XX"], ["GT"], ["LT"]])
+    expiry = rng.choice([["EX", seconds], ["EX", seconds], ["PXAT", 5], ["KEEPTTL"], ["PERSIST"], []])
+    return rng.choice([
+        ["HSET", key, a, 1, b, rng.choice([2, "x" * 5000])], ["HINCRBY", key, a, 1],
+        ["HINCRBYFLOAT", key, a, 0.5], ["HPERSIST", key, "FIELDS", 1, a],
+        ["HEXPIRE", key, seconds, *condition, "FIELDS", 2, a, b],
+        ["HEXPIRE", key, seconds, "FIELDS", 2, a, b, *condition], ["HGETEX", key, *expiry, "FIELDS", 2, a, b],
+        ["HSETEX", key, *rng.choice([[], ["FNX"], ["FXX"]]), *expiry, "FIELDS", 2, a, 3, b, 4],
+        ["HSETEX", key, "FIELDS", 1, a, 5, *expiry], ["COPY", key, other, "REPLACE"], ["EXPIRE", key, seconds],
+        ["EVAL", "redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]), 'REPLACE')", 2, key, other]])
+
+
 def newer_write(rng):
     """A write that a server may send to its replicas in a form that Redis 7.0 doesn't accept."""
     a, b, c = (f"newer:{rng.randrange(6)}" for _ in range(3))
@@ -67,7 +83,7 @@ def newer_write(rng):
          2, f"{rng.choice(redis_data.TYPES)}:{rng.randrange(10)}", f"restored:{a}"],
         ["PFADD", "newer:count", rng.random()], ["PFCOUNT", "newer:count"], ["PUBLISH", a, value],
         ["SORT", f"set:{rng.randrange(10)}", "ALPHA", "STORE", f"sorted:{a}"],
-        *[newer_stream_write(rng)] * 20])
+        *[newer_stream_write(rng)] * 20, *[field_write(rng)] * 12])
 
 
 def any_write(client, rng):
@@ -96,6 +112,7 @@ class Copies(Case):
                 self.workdir = self.new_path()
                 self.start_source(program, "--repl-diskless-sync", self.rng.choice(["yes", "no"]))
                 redis_data.fill(self.client, SEED, 300, large=IS_LONG or not is_cluster)
+                redis_data.expire_fields(self.client, SEED)
                 flags = self.cluster_flags() if is_cluster else []
                 with self.writes(any_write):
                     running = self.follow(*flags, "--skip-unsupported")
@@ -293,12 +310,12 @@ class Refusals(Case):
             self.assertIn('"far\\x0a" in database 17', running.errors())
             self.assert_is_closed()
             lost = {"far\\x0a"}
-            has_field_expiry = self.expire_field("in file")
+            has_arrays = self.write_array("in file")
             running = self.follow("--skip-unsupported", "--start-over")
             running.wait_for("caught_up")
-            if has_field_expiry:
-                self.expire_field("in commands")
-                self.client.hset("in file", "later", 1)
+            if has_arrays:
+                self.write_array("in commands")
+                self.client.expire("in file", 10 ** 6)
                 lost |= {"in file", "in commands"}
             found = running.finish()["unsupported"]
             self.assertEqual({key["key"] for kind in found for key in kind["first_keys"]}, lost)
@@ -320,9 +337,9 @@ class Refusals(Case):
             self.assertEqual([key["key"] for key in kind["first_keys"]], ["in commands", "in file"])
             self.assert_equals_source()
 
-    def expire_field(self, key):
+    def write_array(self, key):
         try:
-            self.client.execute_command("HSETEX", key, "EX", 10 ** 6, "FIELDS", 1, "field", 1)
+            self.client.execute_command("ARSET", key, 0, "element")
         except redis.ResponseError:
             return False
         return True

@@ -164,9 +164,11 @@ class GoodFiles(Case):
                          {"type": "string", "expiry": 4000000000123, "value": b"value"})
         for name in ("redis-7.4", "redis-8.8", "valkey-9.1"):
             self.assertEqual(redis_data.differences(expected, content(name)), [], name)
-            self.refused(self.command(file=stored(name + "-newer")), "their own expiry", "fields:small")
+            newer = content(name + "-newer")
+            self.assertEqual(newer[0, b"fields:small"]["field expiries"], {b"b": redis_data.FAR_MS})
+            self.assertEqual(newer[0, b"fields:table"]["field expiries"], {b"c": redis_data.FAR_MS})
         self.refused(self.command(file=stored("redis-8.8-newer")), "modules", '"vectors"')
-        self.assertEqual(sorted(key for _, key in content("valkey-9.1-newer")), [b"persisted", b"plain"])
+        self.assertEqual(sorted(key for _, key in newer), [b"fields:small", b"fields:table", b"persisted", b"plain"])
 
     def test_a_pipe_may_be_slow_and_have_more_bytes(self):
         data = rdb(string(b"a", b"1"), b"\xfc" + struct.pack("<Q", 1000) + string(b"old", b"2"))

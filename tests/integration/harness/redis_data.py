@@ -1,6 +1,6 @@
 """Writes seeded random Redis data of all types, and reads and compares all data of a server.
 
-It uses only commands of Redis 7.0, so it works for later versions, for Valkey and for NoKV.
+It needs only commands of Redis 7.0, so it works for later versions, for Valkey and for NoKV.
 """
 
 import os
@@ -152,6 +152,25 @@ def _write(client, commands, ask):
         client.connection_pool.release(connection)
 
 
+def has_field_expiry(client):
+    try:
+        client.execute_command("HTTL", "absent", "FIELDS", 1, "field")
+    except redis.ResponseError:
+        return False
+    return True
+
+
+def expire_fields(client, seed):
+    """Gives expiries to some fields of the hashes in database 0, if the server can do that."""
+    if not has_field_expiry(client):
+        return
+    rng = random.Random(seed)
+    for key in sorted(client.scan_iter(count=1000, _type="hash")):
+        share = rng.choice([0.1, 0.5, 1])
+        _write(client, [["HPEXPIREAT", key, FAR_MS + rng.randrange(10 ** 9), "FIELDS", 1, name]
+                        for name in sorted(client.hkeys(key)) if rng.random() < share], _ask_or_raise)
+
+
 def fill(client, seed, keys, large=True):
     """Writes `keys` keys to an empty server, and with `large` a large value of each type."""
     _write(client, list(_commands(random.Random(seed), keys, large)), _ask_or_raise)
@@ -258,6 +277,18 @@ READS = {
 }
 
 
+def _field_expiries(connection, hashes):
+    """Returns {key: {field: expiry}}. A server without expiring fields refuses the command."""
+    asked = [(key, names[start:start + BATCH]) for key, names in hashes
+             for start in range(0, len(names), BATCH)]
+    replies = _ask(connection, [["HPEXPIRETIME", key, "FIELDS", len(names), *names] for key, names in asked])
+    found = {}
+    for (key, names), reply in zip(asked, replies):
+        if isinstance(reply, list):
+            found.setdefault(key, {}).update((name, ms) for name, ms in zip(names, reply) if ms > 0)
+    return found
+
+
 def _database_content(connection, counters):
     keys, cursor = set(), None
     while cursor != b"0":
@@ -269,13 +300,16 @@ def _database_content(connection, counters):
     replies = _ask_or_raise(connection, [
         [key if w is None else w for w in READS[kind][0]] if kind in READS else ["EXISTS", key]
         for key, kind in zip(keys, types)])
+    fields = _field_expiries(connection, [(key, reply[::2]) for key, kind, reply in zip(keys, types, replies)
+                                          if kind == b"hash"])
     for key, kind, expiry, reply in zip(keys, types, expiries, replies):
         if kind == b"none" or reply is None:
             continue  # It has just expired.
         value = READS[kind][1](reply) if kind in READS else None
         if kind == b"stream":
             value = _stream_content(value, counters)
-        yield key, {"type": kind.decode(), "expiry": expiry, "value": value}
+        yield key, {"type": kind.decode(), "expiry": expiry, "value": value,
+                    **({"field expiries": fields[key]} if fields.get(key) else {})}
 
 
 def content(port, counters=False, databases=16):
