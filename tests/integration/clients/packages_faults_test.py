@@ -34,6 +34,11 @@ class Client:
         self.note("read", f'"{key}"', *([f'"{item}"' for item in value.split("+")[1:]] or "-"))
         return value
 
+    def append(self, key):
+        item = f"{self.number}.{len(self.lines)}"
+        self.agent.expect("ok", "put", key=key, value=f"{self.read(key)}+{item}")
+        self.note("append", f'"{key}"', f'"{item}"')
+
     def transact(self):
         # New keys from time to time keep the lists short.
         seen, *changed = random.sample([f"list/{letter}{time.monotonic() // 2:.0f}" for letter in "abcdef"], 3)
@@ -42,9 +47,7 @@ class Client:
             self.note("begin", began)
             self.read(seen)
             for key in changed[:random.randint(1, 2)]:
-                item = f"{self.number}.{len(self.lines)}"
-                self.agent.expect("ok", "put", key=key, value=f"{self.read(key)}+{item}")
-                self.note("append", f'"{key}"', f'"{item}"')
+                self.append(key)
             began, answer = time.monotonic_ns(), self.agent.ask("commit")
             # The next attempt may take its snapshot before the agent answers.
             self.note(*(("aborted", began) if answer == "attempt" else ("committed", time.monotonic_ns())))

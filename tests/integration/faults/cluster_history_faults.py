@@ -137,41 +137,41 @@ def others_than(cluster, name):
     return [daemon.name for daemon in cluster.daemons() if daemon.name != name]
 
 
-def some_store(rng):
-    return f"store-{rng.choice(cluster_history_cluster.STORES)}"
+def some_store(cluster, rng):
+    return f"store-{rng.choice(list(cluster.stores))}"
 
 
-def other_stores(name):
-    return [f"store-{i}" for i in cluster_history_cluster.STORES if f"store-{i}" != name]
+def other_stores(cluster, name):
+    return [f"store-{i}" for i in cluster.stores if f"store-{i}" != name]
 
 
 def isolate_store(cluster, rng):
-    store = some_store(rng)
+    store = some_store(cluster, rng)
     return dropped(cluster, both_ways(store, others_than(cluster, store)), f"{store} is isolated")
 
 
 def isolate_leader_from_stores(cluster, rng):
     """Gateways and PD still reach the leader, so a stale answer would reach a client."""
     store = f"store-{cluster.leader(rng.choice(cluster.regions))}"
-    return dropped(cluster, both_ways(store, other_stores(store)),
+    return dropped(cluster, both_ways(store, other_stores(cluster, store)),
                    f"{store}, a leader, is cut off from the other stores")
 
 
 def deafen_store(cluster, rng):
-    store = some_store(rng)
-    return dropped(cluster, [(other, store) for other in other_stores(store)],
+    store = some_store(cluster, rng)
+    return dropped(cluster, [(other, store) for other in other_stores(cluster, store)],
                    f"{store} hears no other store")
 
 
 def silence_store(cluster, rng):
-    store = some_store(rng)
-    return dropped(cluster, [(store, other) for other in other_stores(store)],
+    store = some_store(cluster, rng)
+    return dropped(cluster, [(store, other) for other in other_stores(cluster, store)],
                    f"no other store hears {store}")
 
 
 def cut_leader_from_follower(cluster, rng):
     leader = f"store-{cluster.leader(rng.choice(cluster.regions))}"
-    follower = rng.choice(other_stores(leader))
+    follower = rng.choice(other_stores(cluster, leader))
     return dropped(cluster, both_ways(leader, [follower]),
                    f"{leader}, a leader, and {follower} are cut off from each other")
 
@@ -181,7 +181,7 @@ def isolate_pd(cluster, _):
 
 
 def cut_gateway_from_store(cluster, rng):
-    gateway, store = rng.choice(cluster.gateways).name, some_store(rng)
+    gateway, store = rng.choice(cluster.gateways).name, some_store(cluster, rng)
     return dropped(cluster, both_ways(gateway, [store]),
                    f"{gateway} and {store} are cut off from each other")
 
@@ -198,13 +198,13 @@ def isolate_leader(cluster, rng):
 
 def deafen_leader(cluster, rng):
     store = some_leader(cluster, rng)
-    return dropped(cluster, [(other, store) for other in other_stores(store)],
+    return dropped(cluster, [(other, store) for other in other_stores(cluster, store)],
                    f"{store}, a leader, hears no other store")
 
 
 def silence_leader(cluster, rng):
     store = some_leader(cluster, rng)
-    return dropped(cluster, [(store, other) for other in other_stores(store)],
+    return dropped(cluster, [(store, other) for other in other_stores(cluster, store)],
                    f"no other store hears {store}, a leader")
 
 
@@ -277,7 +277,7 @@ def stalled(cluster, stores):
 
 
 def stall_store(cluster, rng):
-    return stalled(cluster, [rng.choice(cluster_history_cluster.STORES)])
+    return stalled(cluster, [rng.choice(list(cluster.stores))])
 
 
 def stall_leader(cluster, rng):

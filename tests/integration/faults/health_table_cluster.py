@@ -21,8 +21,8 @@ POLL_SECONDS = 0.7
 class Network(networks.Network):
     """A network that can also cut off the test itself."""
 
-    def __init__(self):
-        super().__init__(NAMES)
+    def __init__(self, names=NAMES):
+        super().__init__(names)
         self.host_of[TEST] = f"{networks.NETWORK}.254"
         networks.run("nft", networks.RULES)
 
@@ -50,26 +50,15 @@ class Node(Daemon):
                       "gateway": rf"gateway {self.address}( on \S+)?"}[self.role]
 
 
-class Cluster(processes.BaseCluster):
-    """A context manager that ends the processes, and then frees what they have used."""
+class NodeCluster(processes.BaseCluster):
+    """A cluster of Nodes. As a context manager it ends them, and then frees what they have used."""
 
-    store_flags = ("--sleep-after", "2s")
-
-    def __init__(self, programs, folder, network):
+    def __init__(self, programs, folder, network, topology=None):
         self.network, self.resources = network, contextlib.ExitStack()
         self.authority = secured_cluster.Authority(programs, os.path.join(folder, "certs"))
         self.operator = self.authority.node("operator")
         self.findings = []  # From the last status.
-        topology = processes.topology(folder, 3, len(PREFIXES), PREFIXES[1:], pds=3)
-        for name, place in zip(NAMES, [*processes.pd_places(topology), *topology["stores"]]):
-            place["addr"] = f"{self.host(name)}:{PORT}"
-        self.slot_regions = topology["regions"][len(PREFIXES):]
-        super().__init__(programs, folder, topology)
-        for pd in self.pds.values():
-            pd.command += processes.NO_SPLITS
-        self.added = [self.new_gateway(name, "--insecure", port=PORT)[0] for name in NAMES[-2:]]
-        self.nodes = self.daemons()
-        self.client_flags = self.operator.flags()  # Only now, because the daemons have their own.
+        super().__init__(programs, folder, topology, pds=0)
 
     def host(self, name):
         return self.network.host_of[name]
@@ -80,28 +69,47 @@ class Cluster(processes.BaseCluster):
     def daemon(self, name, command):
         return Node(name, super().daemon(name, command).command, self.host(name), self.folder, self.authority)
 
-    def start(self, stalled_disk):
-        for node in self.nodes:
-            os.mkdir(node.disk)
-            networks.run("mount", "-t", "tmpfs", "-o", "size=4g", "none", node.disk)
-            self.resources.callback(networks.run, "umount", node.disk)
-            # Linux may share the CPU by session. Then one busy daemon doesn't starve the others.
-            node.command = ["setsid", *self.network.at(node.name), "env", f"LD_PRELOAD={stalled_disk}",
-                            f"NOKV_STALLED_WHILE={node.stall_file}", *node.command, *node.credentials.flags(),
-                            "--metrics-addr", f"{node.host}:{METRICS_PORT}"]
-            node.start()
+    def command_on_host(self, node, stalled_disk):
+        # Linux may share the CPU by session. Then one busy daemon doesn't starve the others.
+        return ["setsid", *self.network.at(node.name), "env", f"LD_PRELOAD={stalled_disk}",
+                f"NOKV_STALLED_WHILE={node.stall_file}", *node.command, *node.credentials.flags(),
+                "--metrics-addr", f"{node.host}:{METRICS_PORT}"]
 
     def __exit__(self, *error):
         self.kill()
         self.resources.close()
 
     def having(self, *roles, but=None):
-        return [node for node in self.nodes if node.role in roles and node is not but]
+        return [node for node in self.daemons() if node.role in roles and node is not but]
 
     def status(self):
         status = self.shown("status")
         self.findings = status.get("problems", ["no status"]) + status.get("warnings", [])
         return status
+
+
+class Cluster(NodeCluster):
+    store_flags = ("--sleep-after", "2s")
+
+    def __init__(self, programs, folder, network):
+        topology = processes.topology(folder, 3, len(PREFIXES), PREFIXES[1:], pds=3)
+        for name, place in zip(NAMES, [*processes.pd_places(topology), *topology["stores"]]):
+            place["addr"] = f"{network.host_of[name]}:{PORT}"
+        self.slot_regions = topology["regions"][len(PREFIXES):]
+        super().__init__(programs, folder, network, topology)
+        for pd in self.pds.values():
+            pd.command += processes.NO_SPLITS
+        self.added = [self.new_gateway(name, "--insecure", port=PORT)[0] for name in NAMES[-2:]]
+        self.nodes = self.daemons()
+        self.client_flags = self.operator.flags()  # Only now, because the daemons have their own.
+
+    def start(self, stalled_disk):
+        for node in self.nodes:
+            os.mkdir(node.disk)
+            networks.run("mount", "-t", "tmpfs", "-o", "size=4g", "none", node.disk)
+            self.resources.callback(networks.run, "umount", node.disk)
+            node.command = self.command_on_host(node, stalled_disk)
+            node.start()
 
     def is_well(self):
         """Whether all is well, without a warning, and with all processes."""

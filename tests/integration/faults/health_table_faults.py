@@ -40,9 +40,6 @@ class CpuGroup(memory_group.MemoryGroup):
     def __init__(self):
         super().__init__(uuid.uuid4().hex, 5_000)  # Process IDs are not unique across namespaces.
 
-    def add(self, process):
-        pathlib.Path(self.folder, "cgroup.procs").write_text(str(process.pid), encoding="utf-8")
-
     def lift(self):
         unlimited = "-1" if self.limit == self.LIMIT_OF_VERSION_1 else "max"
         pathlib.Path(self.folder, self.limit).write_text(unlimited, encoding="utf-8")

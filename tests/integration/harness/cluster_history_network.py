@@ -11,8 +11,8 @@ import subprocess
 import sys
 
 INSIDE = "NOKV_TEST_IN_NAMESPACES"  # Set in the environment of the second start.
-OWN_NAMESPACES = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork",
-                  "--kill-child"]
+UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child"]
+OWN_NAMESPACES = [*UNSHARE, "--user", "--map-root-user"]
 TOOLS = ["unshare", "nsenter", "ip", "nft"]
 NETWORK = "10.77.0"
 SECONDS = 20  # For one command of these tools. They need much less.
@@ -42,10 +42,10 @@ def is_inside():
     return INSIDE in os.environ
 
 
-def enter():
+def enter(unshare=OWN_NAMESPACES):
     """Starts this program again inside the namespaces. Does not return."""
     os.environ[INSIDE] = "1"
-    os.execvp(OWN_NAMESPACES[0], [*OWN_NAMESPACES, sys.executable, *sys.argv])
+    os.execvp(unshare[0], [*unshare, sys.executable, *sys.argv])
 
 
 def run(*command, text=None):

@@ -34,6 +34,8 @@ class Reshaper(threading.Thread):
     them, and releases them again. With `drains` it also empties one store after the other, which
     needs a spare store. `counts` has the numbers of splits, merges and moves so far."""
 
+    client_flags = ()  # Credentials for `nokv`.
+
     def __init__(self, programs, pd_address, borders, rng, drains=False):
         super().__init__(daemon=True)
         self.program, self.pd_address = os.path.join(programs, "nokv"), pd_address
@@ -71,7 +73,7 @@ class Reshaper(threading.Thread):
     def nokv(self, *words):
         """The output, or None after a failure."""
         done = subprocess.run(
-            [self.program, *map(str, words), "--pd-addr", self.pd_address, "--timeout", "1s"],
+            [self.program, *map(str, words), "--pd-addr", self.pd_address, "--timeout", "1s", *self.client_flags],
             stdin=subprocess.DEVNULL, capture_output=True, text=True,
             timeout=processes.PATIENCE_SECONDS, check=False)
         return done.stdout if done.returncode == 0 else None

@@ -103,15 +103,18 @@ class Reader:
 
     def rows(self, timestamp):
         """All rows by key, except those that describe running gateways."""
-        rows, key = {}, b""
+        return dict(self.scan(timestamp))
+
+    def scan(self, timestamp):
+        key = b""
         while True:
             response, region = self.ask_leader(key, "KvScan", lambda region: kv.ScanRequest(
                 start_key=key, end_key=region.end_key, read_ts=timestamp))
             if response.HasField("key_error"):
                 self.resolve(response.key_error)
                 continue
-            rows.update((pair.key, Row(pair.value, pair.expiry_ms, pair.commit_ts))
+            yield from ((pair.key, Row(pair.value, pair.expiry_ms, pair.commit_ts))
                         for pair in response.page.pairs if not is_of_gateways(pair.key))
             key = response.page.next_key or region.end_key
             if not key:
-                return rows
+                return

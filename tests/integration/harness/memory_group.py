@@ -51,6 +51,10 @@ class MemoryGroup:
             time.sleep(0.05)
         os.rmdir(self.folder)
 
+    def add(self, process):
+        with open(os.path.join(self.folder, "cgroup.procs"), "w", encoding="utf-8") as file:
+            file.write(str(process.pid))
+
     def limited(self, command):
         """The command that runs this one in the group, with the same process ID."""
         return ["sh", "-c", 'echo $$ >"$0" && exec "$@"',

@@ -71,17 +71,19 @@ class Caller:
         finally:
             client.close()
 
-    def metric(self, port, name):
+    def metric(self, port, name, host="127.0.0.1"):
         """The value of a metric; labels are part of the name. 0 if there is none."""
-        lines = self.page(port, "/metrics")[1].splitlines()
+        lines = self.page(port, "/metrics", host)[1].splitlines()
         return next((float(line.split()[-1]) for line in lines if line.startswith(name + " ")), 0)
 
     def redis(self, port):
         """A redis_server.Raw that has signed in. Raises PermissionError if AUTH fails."""
-        client = redis_server.Raw(port)
+        return self.authenticate(redis_server.Raw(port), "127.0.0.1")
+
+    def authenticate(self, client, host):
         if self.ca:
             client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            client.socket = self.context().wrap_socket(client.socket, server_hostname="127.0.0.1")
+            client.socket = self.context().wrap_socket(client.socket, server_hostname=host)
         if self.user and (reply := client.ask("AUTH", self.user, self.password)) != b"+OK\r\n":
             client.close()
             raise PermissionError(reply)
