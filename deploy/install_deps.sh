@@ -86,6 +86,7 @@ test_packages=(
   python3-grpc-tools
   python3-grpcio
   python3-gunicorn
+  python3-matplotlib
   python3-pip
   python3-redis
   python3-rq

@@ -5,11 +5,12 @@ set -euo pipefail
 usage() {
   cat <<'TEXT'
 usage: tests/run.sh [kind...]
+       tests/run.sh soak [--duration 2h] [--seed N]
 
 Installs what is missing (with apt), builds what the kinds need and tests it. Without a kind: release.
 .ci/run adds tidy-changed, asan and tsan.
 
-  everything     every kind, for hours: goes on after a failure, resumes when run again, and ends with a table
+  everything     all but soak, for hours: goes on after a failure, resumes when run again, and ends with a table
   all            tidy, headers, asan-all, tsan-all, release and faults
   release        the kinds from unit to bench-smoke, on the optimised build
   unit           one component at a time, on fakes
@@ -32,6 +33,8 @@ Installs what is missing (with apt), builds what the kinds need and tests it. Wi
   tidy-changed   the same, but only for files that changed since tidy last passed (tidy_passed in this script)
   headers        every header compiles alone
   long           a hundred kills, long simulations, long load
+  soak           all workloads under all faults, with the programs of the Debian packages (needs root);
+                 `tests/run.sh soak --help` has its flags
   fuzz           libFuzzer on the readers of RDB files, dumps and backups, a minute each
   redis-versions data moves to and from Redis 8 and Valkey 9 (needs micromamba)
   s3             backups in a real server of S3 on this machine: SeaweedFS (needs micromamba)
@@ -64,6 +67,12 @@ all_kinds=(tidy headers asan-all tsan-all release faults)
 if [[ $* == everything ]]; then
   exec tests/everything.sh "${all_kinds[@]}" asan-daemons tsan-daemons \
     upgrade redis-versions s3 kubernetes docker package fuzz fresh-machine debian-13 arm64 long
+fi
+soak_flags=()
+if [[ ${1:-} == soak && ${2:-} == -* ]]; then
+  [[ $2 != --help && $2 != -h ]] || exec tests/integration/run soak --help
+  soak_flags=("${@:2}")
+  set -- soak
 fi
 kinds=()
 for kind in "$@"; do
@@ -157,7 +166,7 @@ for kind in "${kinds[@]}"; do
     release) labels+=("${release_kinds[@]}") ;;
     unit | sim | crash | integration | lint | bench-smoke | faults | long) labels+=("$kind") ;;
     asan | asan-all | asan-daemons | tsan | tsan-all | tsan-daemons | tidy | tidy-changed | headers) ;;
-    fuzz | redis-versions | s3 | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes) ;;
+    fuzz | redis-versions | s3 | upgrade | package | fresh-machine | debian-13 | arm64 | docker | kubernetes | soak) ;;
     -h | --help)
       usage
       exit 0
@@ -222,6 +231,15 @@ for kind in "${kinds[@]}"; do
       build cluster
       step packages cpack --preset cluster
       test_script tests/package.sh build/cluster/packages
+      ;;
+    soak)
+      build cluster
+      build release nokv-check-history nokv-check-transactions nokv_stalled_disk
+      rm -rf build/cluster/packages
+      step packages cpack --preset cluster
+      step unpack dpkg-deb --extract build/cluster/packages/nokv_*.deb build/cluster/packages/unpacked
+      step clients tests/integration/run packages build/clients
+      tests/integration/run soak build/cluster/packages/unpacked/usr/bin "${soak_flags[@]}"
       ;;
     fresh-machine) test_script tests/fresh_machine.sh ;;
     debian-13) test_script tests/debian_13.sh ;;

@@ -161,6 +161,12 @@ if(NOT NOKV_SANITIZE)  # Sanitizers need more address space than its limits leav
     $<TARGET_FILE:nokv_stalled_disk> $<TARGET_FILE:nokv_kernel_clock>)
 endif()
 
+add_test(NAME soak_rules_test
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run soak_rules_test)
+# It imports modules of other tests, and CI would not notice otherwise that one has moved.
+add_test(NAME soak_usage_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run soak --help)
+set_tests_properties(soak_rules_test soak_usage_test PROPERTIES LABELS unit)
+
 # The kinds asan-daemons and tsan-daemons run these.
 set_property(TEST backup_command_test cluster_api_test cluster_grpc_test cluster_regions_test cluster_test
   cluster_txn_test gateway_api_test pd_group_test redis_cluster_messages_test redis_cluster_test users_test
