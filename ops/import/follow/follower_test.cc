@@ -311,6 +311,7 @@ TEST_CASE("a result that the command doesn't determine is named", "[follow]") {
       {"SORT z BY w* ALPHA STORE out", "ties"},
       {"SORT z BY w* STORE out", ""},
       {"ZRANGESTORE out z [b + BYLEX", "BYLEX"},
+      {"ZRANGESTORE out z 0 inf BYSCORE LIMIT -1 2", "negative"},
       {"ZRANGESTORE out z - + BYLEX", ""},
   }));
   CAPTURE(line);

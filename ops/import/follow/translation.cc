@@ -122,8 +122,13 @@ absl::Status TranslateFields(CommandRunner& runner, Words words) {
 // ZREMRANGEBYLEX key min max
 // ZRANGESTORE target key min max options
 // If the scores differ, a range of members depends on the random levels of Redis's skip list.
-absl::Status TranslateLexRange(CommandRunner& runner, Words words) {
+absl::Status TranslateRange(CommandRunner& runner, Words words) {
   const bool stores = IsWord(words[0], "zrangestore");
+  for (size_t i = 5; i + 1 < words.size(); ++i) {
+    if (IsWord(words[i], "limit") && words[i + 1].starts_with('-')) {
+      return UnimplementedError("results of LIMIT with a negative offset, which differ by version");
+    }
+  }
   const Words range = words.subspan(stores ? 2 : 1);
   const bool is_unbounded = IsOneOf(range[1], {"-", "+"}) && IsOneOf(range[2], {"-", "+"});
   if (is_unbounded || (stores && !HasWordFrom(words, 5, "bylex"))) return runner.Run(words);
@@ -253,8 +258,8 @@ constexpr Translation kTranslations[] = {
     {"xnack", 7, TranslateXNack},
     {"xtrim", 3, TranslateXAddOrXTrim},
     {"zinterstore", 3, TranslateAggregate},
-    {"zrangestore", 5, TranslateLexRange},
-    {"zremrangebylex", 4, TranslateLexRange},
+    {"zrangestore", 5, TranslateRange},
+    {"zremrangebylex", 4, TranslateRange},
     {"zunionstore", 3, TranslateAggregate},
 };
 
