@@ -7,6 +7,7 @@
 #include "engine/base/random.h"
 #include "engine/base/retry.h"
 #include "gateway/backend/format_record.h"
+#include "gateway/cluster/due_hash_search.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
 #include "gateway/cluster/shared/stored_scripts.h"
@@ -15,6 +16,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -58,9 +60,12 @@ class Gateways {
         watch_(std::in_place, [this](const auto&) { return Look(); }),
         expiry_watch_(std::in_place,
                       [this](const auto& is_stopping) { return ReportExpired(is_stopping); }),
-        script_sweep_(std::in_place, [this](const auto&) { return SweepScripts(); }) {}
+        script_sweep_(std::in_place, [this](const auto&) { return SweepScripts(); }),
+        hash_watch_(std::in_place,
+                    [this](const auto& is_stopping) { return ReportDueHashes(is_stopping); }) {}
 
   ~Gateways() {
+    hash_watch_.reset();
     script_sweep_.reset();
     expiry_watch_.reset();
     watch_.reset();
@@ -89,6 +94,10 @@ class Gateways {
     backend_.set_format_max(list_->CommonFormat());
     host_.peers.NoteScriptEpoch(list_->script_epoch());
     host_.peers.NoteShownLayout(list_->ShownLayout(service_));
+    sweeps_fields_ = std::ranges::none_of(*others, [this](const cluster::GatewayRecord& other) {
+      return other.is_there && other.format_max >= backend::kFormatWithExpiringFields &&
+             other.id < host_.peers.gateway_id;
+    });
     WarnOfOlderGateways(*others);
     std::vector<server::PeerGateway> peers;
     for (const cluster::GatewayRecord& other : *others) {
@@ -152,6 +161,21 @@ class Gateways {
     return kExpiryPeriod;
   }
 
+  absl::Duration ReportDueHashes(const std::function<bool()>& is_stopping) {
+    server::ExpiredInbox& inbox = server_.due_hashes();
+    absl::Duration pause = inbox.is_wanted() ? kExpiryPeriod : kPeriod;
+    while (sweeps_fields_ && !inbox.is_full() && !is_stopping()) {
+      const absl::StatusOr<cluster::DueHashPage> page = due_hashes_.Next();
+      if (!page.ok()) return kPeriod;
+      for (const cluster::DueHashPage::Hash& hash : page->hashes) {
+        inbox.Add({{hash.key.database, hash.key.key, hash.ended_fields}});
+        pause = kExpiryPeriod;
+      }
+      if (!page->has_more) break;
+    }
+    return pause;
+  }
+
   // Returns false if this gateway's own address isn't known yet.
   bool Begin() {
     net::Address own{.host = settings_.address.host, .port = server_.port()};
@@ -192,10 +216,14 @@ class Gateways {
   std::set<uint64_t> older_;  // The log has named these gateways.
   std::atomic<bool> has_list_ = false;
   cluster::ExpiredKeys expired_;
+  cluster::DueHashSearch due_hashes_{connection_.client(), connection_.executor()};
+  // Only the gateway with the lowest ID removes expired fields, because several would conflict.
+  std::atomic<bool> sweeps_fields_ = false;
   // These must be the last members, because their threads use the others.
   std::optional<PeriodicCall> watch_;
   std::optional<PeriodicCall> expiry_watch_;
   std::optional<PeriodicCall> script_sweep_;
+  std::optional<PeriodicCall> hash_watch_;
 };
 
 }  // namespace

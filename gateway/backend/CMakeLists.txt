@@ -14,7 +14,8 @@ nokv_test(gateway_keys_test
 
 if(TARGET nokv::engine)
   nokv_library(gateway_backend
-    SOURCES dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
+    SOURCES due_hashes.cc
+      dropped_collections.cc embedded.cc key_stamps.cc object_rows.cc pending_changes.cc
       pending_records.cc row_cache.cc embedded_snapshot.cc embedded_user_store.cc
       eviction/data_size.cc eviction/evictor.cc eviction/key_sampler.cc eviction/usage_table.cc
       eviction/victims.cc

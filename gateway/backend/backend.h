@@ -5,6 +5,7 @@
 // Thread-safety: one thread calls Execute(); functions marked safe may be called from any thread.
 #pragma once
 
+#include "gateway/backend/key_encoding.h"
 #include "gateway/backend/keyspace.h"
 
 #include <atomic>
@@ -89,6 +90,9 @@ class CommandBatch {
   // Reports a key that the backend has evicted, before any command of the batch has run.
   virtual void NoteEvicted(int /*database*/, std::string_view /*key*/) {}
 
+  // Reports a hash that the backend has removed because its last fields had expired.
+  virtual void NoteEndedHash(int /*database*/, std::string_view /*key*/, uint64_t /*fields*/) {}
+
   // Reports that the reply of command `index` is final, and how long it took with its waits. Only
   // backends whose batches overlap call this.
   virtual void NoteDone(size_t /*index*/, uint64_t /*nanos*/) {}
@@ -114,6 +118,9 @@ class Backend {
   // True if the last batch has left periodic tasks that are due. The next batch should then begin
   // at once, even if it is empty.
   virtual bool is_behind() const { return false; }
+
+  // Returns some hashes with expired fields, if the backend can find them without waiting.
+  virtual std::vector<DecodedKey> FindDueHashes() { return {}; }
 
   // True if a batch may begin before an earlier one is done. A client may be in one batch at a
   // time. Such a backend calls the function of SetWaker() when it has work, and does this work in

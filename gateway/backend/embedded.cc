@@ -127,6 +127,7 @@ absl::Status EmbeddedBackend::RunTogether(CommandBatch* commands) {
   const size_t count = commands == nullptr ? 0 : commands->size();
   const uint64_t expired_max = ExpiredKeysMax(count);
   absl::StatusOr<uint64_t> expired = RemoveExpired(expired_max);
+  const uint64_t ended_hashes = changes_.ended_hashes().size();
   absl::Status status = expired.status();
   if (status.ok() && count > 0) status = Fetch(*commands);
   for (size_t i = 0; i < count && status.ok(); ++i) {
@@ -143,7 +144,7 @@ absl::Status EmbeddedBackend::RunTogether(CommandBatch* commands) {
   is_behind_ = *expired == expired_max;
   last_batch_ms_ = changes_.now_ms();
   new_expiring_keys_ = std::max(ExpiringKeys() + *expired, expiring_before) - expiring_before;
-  if (*expired > 0) expired_keys_.fetch_add(*expired, std::memory_order_relaxed);
+  if (*expired > 0) expired_keys_.fetch_add(*expired - ended_hashes, std::memory_order_relaxed);
   return absl::OkStatus();
 }
 
@@ -178,6 +179,10 @@ absl::Status EmbeddedBackend::Commit() {
   }
   changes_.NoteWritten();
   if (!changes_.expired().empty()) ReportExpired();
+  for (const auto& [encoded, fields] : changes_.ended_hashes()) {
+    const std::optional<DecodedKey> hash = DecodeObjectKey(encoded);
+    if (hash) running_->NoteEndedHash(hash->database, hash->key, fields);
+  }
   dropped_.Add(changes_.dropped());
   changed_records_ = changes_.changed_records();
   stored_counts_ = changes_.stored_counts();

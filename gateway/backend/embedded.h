@@ -39,6 +39,10 @@ class EmbeddedBackend final : public Backend, private Evictable {
 
   SizeLimit& size_limit() { return evictor_; }
 
+  std::vector<DecodedKey> FindDueHashes() override {
+    return changes_.due_hashes().Find(clock_.WallMillis()).value_or(std::vector<DecodedKey>());
+  }
+
   // Sets the durability of later writes. The database's options may require a higher one.
   void set_durability(Durability durability) { durability_ = durability; }
 

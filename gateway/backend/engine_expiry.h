@@ -5,7 +5,8 @@
 //
 // The engine must not drop an object that owns records, because nobody would remove the records
 // then. So such an object gets an expiry that is never reached. This expiry has a mark,
-// kRecordsExpiryMark, so a lookup without the value shows that there are records.
+// kRecordsExpiryMark, so a lookup without the value shows that there are records. A hash with
+// expiring fields always has one, in the index of due_hashes.h.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -23,7 +24,7 @@ inline constexpr uint64_t kEngineExpiryDelayMs = 60'000;
 inline constexpr uint64_t kRecordsExpiryMark = uint64_t{3} << 62;
 
 inline uint64_t EngineExpiryOf(const Object& object) {
-  if (object.collection) {
+  if (object.collection || object.fields) {
     return kRecordsExpiryMark | std::min(object.expiry_ms, ~kRecordsExpiryMark);
   }
   return object.expiry_ms == 0 ? 0 : object.expiry_ms + kEngineExpiryDelayMs;

@@ -11,7 +11,8 @@ constexpr char kWithoutCollections = 1;
 
 std::string EncodeFormat(const FormatRecord& format) {
   if (format == FormatRecord()) return {kWithoutCollections};
-  const int version = format.has_chunks_or_users ? kFormatWithChunks : kFormatWithJournals;
+  int version = format.has_chunks_or_users ? kFormatWithChunks : kFormatWithJournals;
+  if (format.has_expiring_fields) version = kFormatWithExpiringFields;
   std::string record(1, static_cast<char>(version));
   PutFixed<uint64_t>(record, format.next_collection);
   return record;
@@ -23,8 +24,8 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
   uint64_t next_collection = 1;
   bool is_complete = decoder.Fixed(&version);
   if (version > kWithoutCollections) {
-    // Only users raise the version of a database that has never had a collection.
-    const uint64_t next_collection_min = version == kFormatWithChunks ? 1 : 2;
+    // Users and expiring fields need no collection.
+    const uint64_t next_collection_min = version >= kFormatWithChunks ? 1 : 2;
     is_complete = decoder.Fixed(&next_collection) && next_collection >= next_collection_min;
   }
   if (version > kNewestFormat) {
@@ -36,7 +37,8 @@ absl::StatusOr<FormatRecord> DecodeFormat(std::string_view record) {
                          record.size(), version);
   }
   return FormatRecord{.next_collection = next_collection,
-                      .has_chunks_or_users = version == kFormatWithChunks};
+                      .has_chunks_or_users = version >= kFormatWithChunks,
+                      .has_expiring_fields = version >= kFormatWithExpiringFields};
 }
 
 }  // namespace nokv::backend

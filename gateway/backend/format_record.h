@@ -5,12 +5,14 @@
 //   version 2: 02 next_collection:u64, little-endian
 //   version 3: 03 next_collection:u64
 //   version 4: 04 next_collection:u64
+//   version 5: 05 next_collection:u64
 //
 // Version 2 allows large collections (collection.h), version 3 also journals of sorted sets
 // (gateway/types/rank_journal.h), and version 4 also objects with chunks (string_chunks.h,
 // gateway/types/long_records.h) and users (embedded_user_store.h). The version becomes 3 with the
-// first change of a large collection, and 4 with the first user or object that has chunks. So older
-// programs refuse the database instead of misreading it.
+// first change of a large collection, and 4 with the first user or object that has chunks. It
+// becomes 5 with the first expiry of a hash's field. So older programs refuse the database instead
+// of misreading it.
 //
 // Thread-safety: pure functions.
 #pragma once
@@ -35,6 +37,7 @@ inline constexpr std::string_view kUpgradeAdvice =
 struct FormatRecord {
   uint64_t next_collection = 1;      // The ID of the next new collection; 1 if there has been none.
   bool has_chunks_or_users = false;  // Stays true when they are gone.
+  bool has_expiring_fields = false;  // This too. Its version includes chunks and users.
 
   friend bool operator==(const FormatRecord&, const FormatRecord&) = default;
 };

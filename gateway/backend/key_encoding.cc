@@ -231,6 +231,24 @@ std::optional<DecodedExpiry> DecodeExpiryKey(std::string_view encoded) {
   return decoded;
 }
 
+std::string DueHashKey(uint64_t first_ms, std::string_view object_key) {
+  return DueHashBound(first_ms).append(object_key.substr(kDatabaseOffset));
+}
+
+std::string DueHashBound(uint64_t first_ms) {
+  char key[2 + kExpiryBytes] = {kSystemByte, kDueHashSpace};
+  PutBigEndian(key + 2, first_ms, kExpiryBytes);
+  return {key, sizeof(key)};
+}
+
+DecodedExpiry DecodeDueHashKey(std::string_view encoded) {
+  std::string time(encoded.substr(2, kExpiryBytes));
+  encoded.remove_prefix(2 + time.size());
+  time.resize(kExpiryBytes);
+  return {.expiry_ms = LoadBigEndian(time),
+          .object_key = std::string{kSystemByte, kObjectSpace}.append(encoded)};
+}
+
 std::string CountKey(int database) { return SpaceStart(kCountSpace, database); }
 
 std::string FormatKey() { return {kSystemByte, kFormatSpace}; }

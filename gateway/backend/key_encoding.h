@@ -3,6 +3,7 @@
 //   object   = FF 'r' database rest                 -> object_encoding.h
 //   record   = FF 'r' collection element            -> bytes of the object's type
 //   expiry   = FF 'e' database expiry_ms:u64 rest   -> an empty value
+//   due hash = FF 'h' first_ms:u64 database rest    -> an empty value; see ExpiringFields
 //   dropped  = FF 'g' collection                    -> an empty value
 //   owner    = FF 'o' collection                    -> the key of the object that owns the records
 //   gateway  = FF 'm' id ['f']                      -> gateway/cluster/gateway_list.h
@@ -56,6 +57,7 @@ inline constexpr char kOwnerSpace = 'o';
 inline constexpr char kFormatSpace = 'f';
 inline constexpr char kGatewaySpace = 'm';
 inline constexpr char kDueSpace = 'd';
+inline constexpr char kDueHashSpace = 'h';
 inline constexpr char kUserSpace = 'u';
 
 inline constexpr int kSlots = 16384;
@@ -149,6 +151,12 @@ struct DecodedExpiry {
 };
 
 std::optional<DecodedExpiry> DecodeExpiryKey(std::string_view encoded);
+
+// The same for the index of hashes by the expiry of their first field. Any key from
+// DueHashBound(0) on can be decoded, even the boundary of a region.
+std::string DueHashKey(uint64_t first_ms, std::string_view object_key);
+std::string DueHashBound(uint64_t first_ms);
+DecodedExpiry DecodeDueHashKey(std::string_view encoded);
 
 std::string CountKey(int database);
 

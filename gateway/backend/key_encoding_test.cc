@@ -132,7 +132,7 @@ TEST_CASE("the format is refused if it is newer or damaged", "[keys]") {
   for (const FormatRecord& format : {FormatRecord(), large, chunks, only_users}) {
     CHECK(DecodeFormat(EncodeFormat(format)).value() == format);
   }
-  CHECK(absl::IsUnimplemented(DecodeFormat("\x05").status()));
+  CHECK(absl::IsUnimplemented(DecodeFormat("\x06").status()));
   for (const std::string_view record : {"", "\x02", "\x01x"}) {
     CHECK(absl::IsDataLoss(DecodeFormat(record).status()));
   }

@@ -1,11 +1,13 @@
 // Encodes objects as values of the engine.
 //
-//   object     = head flags [expiry_ms:u64] [collection] payload
+//   object     = head flags [expiry_ms:u64] [collection] [fields] payload
 //   head       = format (high four bits), type (low four bits)
-//   format     = 1; 2 if a collection follows; 3 if it may also have chunks (Object::has_chunks).
-//                So a program refuses an object that it would misread.
-//   flags      = 1 an expiry follows, 2 a collection follows; the other bits are 0
+//   format     = 1; 2 if a collection follows; 3 if it may also have chunks (Object::has_chunks);
+//                4 if `fields` follows. So a program refuses an object that it would misread.
+//   flags      = 1 an expiry follows, 2 a collection follows; in format 4 also 4 for chunks, and
+//                8 if all fields expire; the other bits are 0
 //   collection = id:u64 part:u32 slot:u16 database:u8
+//   fields     = count first_ms last_ms key_expiry_ms      varints, see ExpiringFields
 //
 // Numbers are little-endian. The payload of a string is its bytes, unless it has chunks
 // (string_chunks.h). The README of gateway/types describes the payloads of other types.

@@ -35,7 +35,7 @@ TEST_CASE("invalid objects are reported as damaged or too new", "[keys]") {
         std::string_view("\x25\0", 2), std::string_view("\x25\x02\x01", 3)}) {
     CHECK(absl::IsDataLoss(DecodeObject(bytes, &object)));
   }
-  CHECK(absl::IsUnimplemented(DecodeObject(std::string_view("\x41\0", 2), &object)));
+  CHECK(absl::IsUnimplemented(DecodeObject(std::string_view("\x51\0", 2), &object)));
 }
 
 TEST_CASE("an object with pieces has format 3", "[keys]") {

@@ -19,6 +19,10 @@ absl::Status ObjectRows::Add(std::string_view object_key, const Object& object,
     ++counts.expiring;
     RETURN_IF_ERROR(sink(ExpiryKey(object.expiry_ms, object_key), {}, 0));
   }
+  if (object.fields) {
+    format_.has_expiring_fields = true;
+    RETURN_IF_ERROR(sink(DueHashKey(object.fields.first_ms, object_key), {}, 0));
+  }
   EncodeObject(object, &encoded_);
   return sink(object_key, encoded_, EngineExpiryOf(object));
 }

@@ -50,12 +50,13 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
   caches_.Begin();
   records_.Begin();
   arena_.Clear();
-  has_collections_ = has_new_collections_ = stores_format_ = stores_chunks_ = omits_records_ =
-      false;
+  has_collections_ = has_new_collections_ = stores_format_ = stores_chunks_ = stores_fields_ =
+      omits_records_ = false;
   dropped_.clear();
   is_cleared_.fill(false);
   orphans_.clear();
   expired_.clear();
+  ended_hashes_.clear();
   counts_ = counts;
   counts_before_ = counts;
   stored_before_ = stored;
@@ -131,7 +132,7 @@ absl::Status PendingChanges::PutQuietly(int database, std::string_view key, cons
 }
 
 void PendingChanges::SetObject(Entry& entry, const Object& object) {
-  if (notes_expired_) NoteIfExpired(entry);
+  NoteIfExpired(entry);
   if (object.expiry_ms != 0 && now_ms_ > object.expiry_ms) return RemoveEntry(entry);
   KeyCounts& counts = CountsOf(entry.database);
   if (!entry.is_present) ++counts.keys;
@@ -141,7 +142,7 @@ void PendingChanges::SetObject(Entry& entry, const Object& object) {
     uint64_t& earliest = earliest_expiry_ms_[static_cast<size_t>(entry.database)];
     earliest = std::min(earliest, object.expiry_ms);
   }
-  if (object.collection) has_collections_ = true;
+  if (object.collection || object.fields) has_collections_ = true;
   entry.has_new_value |= !entry.is_present || !entry.is_complete ||
                          object.payload.data() != entry.object.payload.data() ||
                          object.payload.size() != entry.object.payload.size();
@@ -161,7 +162,7 @@ absl::StatusOr<bool> PendingChanges::Remove(int database, std::string_view key) 
   if (!KeyFits(key)) return false;
   ASSIGN_OR_RETURN(Entry * entry, Load(database, key));
   const bool was_visible = IsVisible(*entry);
-  if (notes_expired_) NoteIfExpired(*entry);
+  NoteIfExpired(*entry);
   RemoveEntry(*entry);
   return was_visible;
 }
@@ -227,6 +228,7 @@ void PendingChanges::NoteWritten() {
   if (!omits_records_) caches_.NoteWritten();
   if (stores_format_) is_format_old_ = false;
   format_.has_chunks_or_users |= stores_chunks_;
+  format_.has_expiring_fields |= stores_fields_;
   if (stores_format_ && NoticeUsers(db_, format_)) {
     // The first user has come during the write, which may have lowered the format again.
     is_format_old_ = !db_.Set(FormatKey(), EncodeFormat(format_), {Durability::kPower}).ok();
@@ -241,7 +243,7 @@ absl::Status PendingChanges::Expire(int database, uint64_t expiry_ms, std::strin
   const Lookup lookup{.key = arena_.Copy(object_key), .wants_value = false};
   ASSIGN_OR_RETURN(Entry * entry, LoadEncoded(database, lookup));
   if (entry->is_present && entry->object.expiry_ms == expiry_ms) {
-    if (notes_expired_) NoteIfExpired(*entry);
+    NoteIfExpired(*entry);
     RemoveEntry(*entry);
     return absl::OkStatus();
   }
@@ -309,6 +311,7 @@ absl::Status PendingChanges::TakeAnswer(const Lookup& lookup, Entry* entry) {
   if (lookup.wants_value) {
     RETURN_IF_ERROR(DecodeObject(lookup.value, &entry->object));
     entry->stored_collection = entry->object.collection;
+    entry->stored_due_ms = entry->object.fields.first_ms;
     if (entry->stored_collection) {
       has_collections_ = true;
       entry->stored_header = lookup.value;
@@ -342,7 +345,12 @@ void PendingChanges::RemoveEntry(Entry& entry) {
 // Adds the key to expired() if its object has expired. Call this before the object is removed or
 // replaced.
 void PendingChanges::NoteIfExpired(const Entry& entry) {
-  if (entry.is_present && !IsVisible(entry)) expired_.emplace_back(entry.key);
+  if (!entry.is_present || IsVisible(entry)) return;
+  if (entry.object.ends_with_fields()) {
+    ended_hashes_.emplace_back(entry.key, entry.object.fields.count);
+  } else if (notes_expired_) {
+    expired_.emplace_back(entry.key);
+  }
 }
 
 void PendingChanges::ClearDatabase(int database) {
@@ -350,7 +358,7 @@ void PendingChanges::ClearDatabase(int database) {
     Entry& entry = entries_[i];
     if (entry.database != database) continue;
     entry.is_stored = entry.is_present = entry.is_changed = false;
-    entry.stored_expiry_ms = 0;
+    entry.stored_expiry_ms = entry.stored_due_ms = 0;
     entry.stored_collection = {};
     entry.stored_header = {};
     entry.object = {};
@@ -389,6 +397,9 @@ void PendingChanges::Build(WriteBatch* batch, BatchKind kind) {
     if (!is_cleared_[static_cast<size_t>(i)] || !has_stored_keys) continue;
     batch->DeleteRange(SpaceStart(kObjectSpace, i), SpaceEnd(kObjectSpace, i));
     batch->DeleteRange(SpaceStart(kExpirySpace, i), SpaceEnd(kExpirySpace, i));
+  }
+  if (format_.has_expiring_fields && std::ranges::count(is_cleared_, true) == kDatabases) {
+    DueHashes::Clear(batch);
   }
   for (const std::string& orphan : orphans_) batch->Delete(orphan);
   for (size_t i = 0; i < index_.size(); ++i) {
@@ -439,6 +450,7 @@ void PendingChanges::AddCollections(WriteBatch* batch, BatchKind kind) {
   const bool changes_records = kind == BatchKind::kNormal && records_.changes() > 0;
   FormatRecord format = format_;
   format.has_chunks_or_users |= stores_chunks_;
+  format.has_expiring_fields |= stores_fields_;
   stores_format_ = has_new_collections_ || format != format_ || (is_format_old_ && changes_records);
   if (!stores_format_) return;
   format.has_chunks_or_users |= NoticeUsers(db_, format_);
@@ -454,6 +466,10 @@ void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {
     if (!is_same) batch->SetWithExpiry(entry.key, scratch_, EngineExpiryOf(entry.object));
   } else if (entry.is_stored) {
     batch->Delete(entry.key);
+  }
+  if (entry.object.fields.first_ms != entry.stored_due_ms) {
+    due_hashes_.Move(entry.key, entry.stored_due_ms, entry.object, batch);
+    if (entry.object.fields) stores_fields_ = true;
   }
   if (expiry_ms == entry.stored_expiry_ms) return;
   if (entry.stored_expiry_ms != 0) batch->Delete(ExpiryKey(entry.stored_expiry_ms, entry.key));

@@ -23,6 +23,7 @@
 #include "gateway/backend/arena.h"
 #include "gateway/backend/changed_keys.h"
 #include "gateway/backend/collection_caches.h"
+#include "gateway/backend/due_hashes.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/backend/key_index.h"
 #include "gateway/backend/key_page.h"
@@ -149,6 +150,13 @@ class PendingChanges final : public Keyspace {
   // The encoded keys of objects that were removed since Begin() because they had expired.
   const std::vector<std::string>& expired() const { return expired_; }
 
+  // The same for hashes whose last fields had expired, with the number of these. It is always on.
+  const std::vector<std::pair<std::string_view, uint64_t>>& ended_hashes() const {
+    return ended_hashes_;
+  }
+
+  DueHashes& due_hashes() { return due_hashes_; }
+
   // True if there is something that must be written.
   bool has_changes() const { return has_changes_; }
 
@@ -195,6 +203,7 @@ class PendingChanges final : public Keyspace {
     // State in the engine after the range deletions at the start of the batch.
     bool is_stored = false;
     uint64_t stored_expiry_ms = 0;
+    uint64_t stored_due_ms = 0;  // See DueHashes.
     Collection stored_collection = {};
     std::string_view stored_header;  // The encoded object, if it has a collection.
 
@@ -251,6 +260,8 @@ class PendingChanges final : public Keyspace {
   std::vector<std::string> orphans_;  // Expiry records whose object is gone.
   bool notes_expired_ = false;        // Not reset by Begin().
   std::vector<std::string> expired_;
+  std::vector<std::pair<std::string_view, uint64_t>> ended_hashes_;
+  DueHashes due_hashes_{db_};
   AllCounts counts_;
   AllCounts counts_before_;
   AllCounts stored_before_;
@@ -259,10 +270,11 @@ class PendingChanges final : public Keyspace {
   bool has_changes_ = false;
   PendingRecords records_;
   CollectionCaches caches_;
-  bool has_collections_ = false;  // An object in entries_ owns a collection, or did.
+  bool has_collections_ = false;  // An object in entries_ has records or expiring fields, or had.
   bool has_new_collections_ = false;
   bool stores_format_ = false;  // In the built batch.
   bool stores_chunks_ = false;  // An object in the built batch has chunks.
+  bool stores_fields_ = false;  // One has expiring fields.
   bool omits_records_ = false;  // The built batch does, so the caches are ahead of the engine.
   bool is_format_old_ = false;  // Not reset by Begin().
   std::vector<Collection> dropped_;

@@ -120,6 +120,21 @@ absl::Status Snapshot::VisitPage(const Page& page, ObjectVisitor visit) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<bool> Snapshot::HasExpiringFields() {
+  Cursor cursor = Begin({.start = DueHashBound(0), .end = DueHashBound(UINT64_MAX)});
+  while (cursor.next) {
+    ASSIGN_OR_RETURN(const Page page, NextPage(cursor, SIZE_MAX));
+    for (const Row& row : page.rows) {
+      const std::optional<DecodedKey> key = DecodeObjectKey(DecodeDueHashKey(row.key).object_key);
+      if (!key) continue;
+      ASSIGN_OR_RETURN(const Object* const hash, Find(key->database, key->key));
+      if (hash != nullptr && hash->fields && hash->fields.last_ms >= now_ms_) return true;
+      Forget();
+    }
+  }
+  return false;
+}
+
 void Snapshot::Forget() {
   found_.clear();
   arena_.Clear();

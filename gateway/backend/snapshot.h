@@ -30,6 +30,9 @@ class Snapshot : public Keyspace {
       absl::FunctionRef<absl::Status(int database, std::string_view key, const Object& object)>;
   absl::Status VisitObjects(ObjectVisitor visit);
 
+  // True if a field of a hash will expire. Calls Forget().
+  absl::StatusOr<bool> HasExpiringFields();
+
   // Frees what Find(), ReadRecords() and Keep() have returned, like the end of a batch.
   void Forget();
 

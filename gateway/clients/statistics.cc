@@ -21,9 +21,10 @@ void Statistics::NoteError(std::string_view reply) {
 }
 
 void Statistics::Reset() {
-  for (Counter* const counter : {&connections_accepted, &connections_rejected, &connections_dropped,
-                                 &commands, &unknown_commands, &error_replies, &reads, &writes,
-                                 &bytes_received, &bytes_sent, &keyspace_hits, &keyspace_misses}) {
+  for (Counter* const counter :
+       {&connections_accepted, &connections_rejected, &connections_dropped, &commands,
+        &unknown_commands, &error_replies, &reads, &writes, &bytes_received, &bytes_sent,
+        &keyspace_hits, &keyspace_misses, &expired_fields}) {
     counter->Reset();
   }
   for (PerCommand& command : per_command) {

@@ -135,6 +135,7 @@ struct Statistics {
   Counter bytes_sent;
   Counter keyspace_hits;
   Counter keyspace_misses;
+  Counter expired_fields;
   Counter saves;  // Successful saves of the RDB file.
   Counter failed_saves;
   std::atomic<uint64_t> last_save_ms{0};  // Unix time at which the last of `saves` has ended.

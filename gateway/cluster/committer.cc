@@ -1,6 +1,7 @@
 #include "gateway/cluster/committer.h"
 
 #include "gateway/backend/key_encoding.h"
+#include "gateway/backend/object_encoding.h"
 #include "gateway/cluster/collection_sweep.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/stored_object.h"
@@ -182,6 +183,7 @@ std::vector<Mutation> Committer::Mutations(bool notes_expiries) const {
     } else if (entry.is_read && IsClientKey(entry.key)) {
       mutations.push_back({.kind = Mutation::Kind::kLock, .key = entry.key});
     }
+    if (entry.is_changed) AddDueHash(entry, mutations);
   }
   if (keyspace_.record_changes().size() == 0) return mutations;
   const absl::flat_hash_set<Collection> owned = OwnedCollections(keyspace_);
@@ -212,9 +214,32 @@ void Committer::AddObject(const Entry& entry, bool notes_expiries,
                   .value = entry.key});
   }
   const bool is_known = before != nullptr && before->expiry_ms == put.expiry_ms;
-  if (notes_expiries && put.expiry_ms != 0 && !is_known) {
+  if (notes_expiries && put.expiry_ms != 0 && !is_known && !object.ends_with_fields()) {
     to.push_back(DueRecord(put.expiry_ms, entry.key));
   }
+}
+
+// Moves the record of a hash with expiring fields (due_hash_search.h).
+void Committer::AddDueHash(const Entry& entry, std::vector<Mutation>& to) const {
+  const SnapshotData::Row* const row = entry.is_read ? data_.Find(entry.key) : nullptr;
+  backend::Object before;
+  if (row != nullptr && row->value &&
+      backend::TypeOf(row->value->bytes) == backend::ObjectType::kHash) {
+    before = ToObject(*row->value).value_or(before);
+  }
+  const uint64_t first_ms = entry.object ? entry.object->fields.first_ms : 0;
+  const bool moves = first_ms != before.fields.first_ms;
+  if (before.fields && moves) {
+    to.push_back({.kind = Mutation::Kind::kDelete,
+                  .key = backend::DueHashKey(before.fields.first_ms, entry.key)});
+  }
+  if (first_ms == 0) return;
+  // If the old version expires before this commit, the search takes its record for a stale one.
+  const uint64_t soon_ms = context_.client.DriverMillis(absl::InfiniteDuration()).value_or(0) +
+                           Nanos(CollectionSweep::kPatience) / 1'000'000;
+  const bool may_revive = before.expiry_ms != 0 && before.expiry_ms < soon_ms &&
+                          before.expiry_ms != entry.object->expiry_ms;
+  if (moves || may_revive) to.push_back({.key = backend::DueHashKey(first_ms, entry.key)});
 }
 
 // Only a write that depends on a read, or meets a long turn, can conflict.

@@ -56,6 +56,7 @@ class Committer {
   double WorkOf(const std::vector<client::Mutation>& mutations) const;
   absl::Status BuildLargeCollections(uint64_t turn_owner);
   bool MayTakeLong(mvcc::Timestamp start) const;
+  void AddDueHash(const Entry& entry, std::vector<client::Mutation>& to) const;
   void AddObject(const Entry& entry, bool notes_expiries, std::vector<client::Mutation>& to) const;
   absl::StatusOr<Outcome> Write(client::Mutation mutation, mvcc::Timestamp start);
   absl::StatusOr<mvcc::Timestamp> ChooseStart();

@@ -24,14 +24,6 @@ uint64_t ExpiryIn(std::string_view due_key) {
   return backend::LoadBigEndian(time);
 }
 
-// Returns the end of the time to search next. Other gateways may have removed many records since
-// `from_ms`, and one scan could not pass all of them before its timeout.
-uint64_t EndOfPart(uint64_t from_ms, uint64_t now_ms) {
-  constexpr uint64_t kPartMs = 30'000;
-  if (now_ms <= from_ms + kPartMs) return now_ms;
-  return from_ms + std::max(kPartMs, (now_ms - from_ms) / 8);
-}
-
 // Whether a retry may succeed. It can't if the version is already collected, for example.
 bool IsTemporary(const absl::Status& error) {
   return absl::IsUnavailable(error) || absl::IsResourceExhausted(error) ||
@@ -39,6 +31,12 @@ bool IsTemporary(const absl::Status& error) {
 }
 
 }  // namespace
+
+uint64_t EndOfPart(uint64_t from_ms, uint64_t now_ms) {
+  constexpr uint64_t kPartMs = 30'000;
+  if (now_ms <= from_ms + kPartMs) return now_ms;
+  return from_ms + std::max(kPartMs, (now_ms - from_ms) / 8);
+}
 
 std::string DueStart(uint64_t expiry_ms) {
   std::string key(kPrefixBytes, backend::kSystemByte);

@@ -43,6 +43,10 @@ client::Mutation DueRecord(uint64_t expiry_ms, std::string_view object_key);
 // Returns the lower bound of the due records with this time.
 std::string DueStart(uint64_t expiry_ms);
 
+// Returns the end of the time to search next. Other gateways may have removed many records since
+// `from_ms`, and one scan could not pass all of them before its timeout.
+uint64_t EndOfPart(uint64_t from_ms, uint64_t now_ms);
+
 struct ExpiredPage {
   std::vector<backend::DecodedKey> keys;
   bool has_more = false;  // Other keys may have expired already.

@@ -16,6 +16,7 @@ nokv_library(gateway_command
     discovery/cluster_commands.cc discovery/discovery_family.cc discovery/sentinel_commands.cc
     effects/additions.cc effects/member_words.cc
     geo/geo_commands.cc geo/geo_family.cc geo/geo_search_commands.cc
+    hashes/field_expiry_commands.cc hashes/field_options.cc
     hashes/hash_commands.cc hashes/hash_family.cc hashes/hash_scan_commands.cc
     host/configuration.cc host/gateway_membership.cc host/limit_settings.cc host/saves.cc
     host/sentinel_view.cc

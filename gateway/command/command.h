@@ -44,7 +44,8 @@ struct KeyWait {
   std::shared_ptr<UserJob> user_job = {};  // Of AUTH and ACL (access/user_job.h).
 };
 
-// A change by a stream command for which Redis sends a keyspace event (key_events.h).
+// A change by a command for streams or hash fields for which Redis sends a keyspace event
+// (key_events.h).
 struct StreamEvent {
   std::string_view name;
   std::string_view key;

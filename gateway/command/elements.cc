@@ -21,7 +21,11 @@ using types::MemberPage;
 absl::StatusOr<MemberPage> ReadPage(Call& call, const ElementSource& elements, uint64_t cursor,
                                     size_t elements_max) {
   if (elements.object.collection) {
-    return types::ScanMembers(call.keyspace, elements.object, cursor, elements_max);
+    ASSIGN_OR_RETURN(MemberPage stored,
+                     types::ScanMembers(call.keyspace, elements.object, cursor, elements_max));
+    if (elements.partly_expired != nullptr)
+      RETURN_IF_ERROR(elements.partly_expired->DropExpired(&stored));
+    return stored;
   }
   MemberPage page;
   const auto add = [&](std::string_view name, std::string_view value) {
@@ -47,15 +51,21 @@ absl::Status ChooseSubset(Call& call, const ElementSource& elements, uint64_t co
   return elements.visit_all(choose);
 }
 
-// Takes random elements of a small collection. An element can be taken several times.
+// Takes random elements from a list of all. An element can be taken several times.
 absl::Status ChooseRepeated(Call& call, const ElementSource& elements, uint64_t count,
                             ElementSource::Visitor take) {
   std::vector<std::pair<std::string_view, std::string_view>> all;
+  size_t bytes = 0;
+  const auto keep = [&](std::string_view text) {  // Views of a payload stay valid.
+    return elements.object.collection ? call.keyspace.Keep(text) : text;
+  };
   const auto add = [&](std::string_view name, std::string_view value) {
-    all.emplace_back(name, value);  // Views of the payload, which stays valid.
-    return true;
+    all.emplace_back(keep(name), keep(value));
+    if (elements.object.collection) bytes += sizeof(all[0]) + name.size() + value.size();
+    return bytes <= types::KeptBytesMax(call.keyspace);
   };
   RETURN_IF_ERROR(elements.visit_all(add));
+  RETURN_IF_ERROR(types::CheckKeptBytes(call.keyspace, bytes));
   if (all.empty()) {
     return DataLossError("a value has no elements, but {} in its header", elements.size);
   }
@@ -67,18 +77,45 @@ absl::Status ChooseRepeated(Call& call, const ElementSource& elements, uint64_t 
   return absl::OkStatus();
 }
 
+// Takes random fields of a large hash until `take` returns false, and skips the expired ones.
+absl::Status SampleLiveFields(Call& call, const types::Hash& hash, ElementSource::Visitor take) {
+  constexpr size_t kSamplesMax = 64;
+  Random random(call.random);
+  for (size_t count = 2;; count = std::min(2 * count, kSamplesMax)) {
+    std::vector<MemberPage::Row> rows;
+    size_t bytes = 0;
+    const auto add = [&](const backend::Record& record) {
+      rows.push_back({std::string(types::MemberOf(record.key)), std::string(record.value)});
+      bytes += record.key.size() + record.value.size();
+      return rows.size() < count && bytes < types::kLongChunkBytes;
+    };
+    RETURN_IF_ERROR(
+        types::SampleMembers(call.keyspace, hash.object(), hash.size(), random.Next(), count, add));
+    types::PerMember<types::FieldRead> fields;
+    for (const MemberPage::Row& row : rows)
+      fields.push_back({.name = row.member, .wants_value = false});
+    RETURN_IF_ERROR(hash.Read(fields));
+    for (size_t i = 0; i < rows.size(); ++i) {
+      if (fields[i].is_found && !take(rows[i].member, rows[i].value)) return absl::OkStatus();
+    }
+  }
+}
+
 // Takes random elements of a large collection.
 absl::Status ChooseSample(Call& call, const ElementSource& elements, const RandomRequest& request,
                           ElementSource::Visitor take) {
   absl::flat_hash_set<std::string> known;
   uint64_t left = request.count;
-  const auto choose = [&](const backend::Record& record) {
-    const std::string_view name = types::MemberOf(record.key);
+  const auto choose = [&](std::string_view name, std::string_view value) {
     if (!request.may_repeat && !known.insert(std::string(name)).second) return true;
-    return take(name, record.value) && --left > 0;
+    return take(name, value) && --left > 0;
   };
+  if (elements.partly_expired != nullptr)
+    return SampleLiveFields(call, *elements.partly_expired, choose);
   return types::SampleMembers(call.keyspace, elements.object, elements.size, call.random,
-                              request.count, choose);
+                              request.count, [&](const backend::Record& record) {
+                                return choose(types::MemberOf(record.key), record.value);
+                              });
 }
 
 }  // namespace
@@ -86,9 +123,11 @@ absl::Status ChooseSample(Call& call, const ElementSource& elements, const Rando
 absl::Status AnswerScan(Call& call, uint64_t cursor, const ElementSource& elements,
                         const ScanAnswer& answer) {
   MemberPage page;
+  bool only_names = false;
   if (elements.size > 0) {  // Redis checks the options only if the key exists.
     const std::optional<ScanOptions> options = ReadScanOptions(call, 3);
     if (!options) return absl::OkStatus();
+    only_names = options->only_names;
     ASSIGN_OR_RETURN(page, ReadPage(call, elements, cursor, options->elements_max));
     std::erase_if(page.rows, [&](const MemberPage::Row& row) {
       return !GlobMatches(options->pattern, row.member);
@@ -96,8 +135,10 @@ absl::Status AnswerScan(Call& call, uint64_t cursor, const ElementSource& elemen
   }
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(page.next_cursor));
-  call.reply.Array(answer.parts * page.rows.size());
-  for (const MemberPage::Row& row : page.rows) answer.answer(row.member, row.value);
+  call.reply.Array((only_names ? 1 : answer.parts) * page.rows.size());
+  for (const MemberPage::Row& row : page.rows) {
+    only_names ? call.reply.Bulk(row.member) : answer.answer(row.member, row.value);
+  }
   return absl::OkStatus();
 }
 
@@ -136,11 +177,16 @@ absl::Status ChooseElements(Call& call, const ElementSource& elements, const Ran
   if (count == 0) return absl::OkStatus();
   // If many elements are wanted, random samples would often repeat an element. So choose a subset.
   const bool is_large_part = request.count > elements.size / 3;
-  if (!request.may_repeat && (is_large_part || !elements.object.collection)) {
+  // A sample reads about 64 records. If most are of expired fields, one visit of all is cheaper.
+  const bool visits_all =
+      !elements.object.collection ||
+      (elements.partly_expired != nullptr && elements.size < elements.partly_expired->size() / 8 &&
+       count > elements.size / 64);
+  if (!request.may_repeat && (is_large_part || visits_all)) {
     return ChooseSubset(call, elements, count, take);
   }
-  return elements.object.collection ? ChooseSample(call, elements, request, take)
-                                    : ChooseRepeated(call, elements, count, take);
+  return visits_all ? ChooseRepeated(call, elements, count, take)
+                    : ChooseSample(call, elements, request, take);
 }
 
 absl::Status AnswerRandom(Call& call, const ElementSource& elements, const RandomRequest& request,

@@ -6,6 +6,7 @@
 
 #include "gateway/command/command.h"
 #include "gateway/command/objects.h"
+#include "gateway/types/hash.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -23,6 +24,7 @@ struct ElementSource {
   uint64_t size = 0;
   const backend::Object& object;  // Has a collection if it is large (types/members.h).
   absl::FunctionRef<absl::Status(Visitor)> visit_all;
+  const types::Hash* partly_expired = nullptr;  // Set if some records are of expired fields.
 };
 
 // How HSCAN, SSCAN or ZSCAN replies with an element: `answer` writes `parts` replies for each.

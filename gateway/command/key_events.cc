@@ -294,6 +294,12 @@ void EmitStreamEvents(const Call& call, Emitter& emitter, const Changes& changes
 void EmitChanges(const Call& call, Emitter& emitter, const Changes& changes) {
   if (call.command->group == Group::kStream) {
     EmitStreamEvents(call, emitter, changes);
+  } else if (call.command->group == Group::kHash && !call.stream_events.empty()) {
+    emitter.EmitNew(changes.front());
+    for (const StreamEvent& event : call.stream_events) {
+      emitter.Emit(kHashEvent, event.name, changes.front());
+    }
+    emitter.EmitDel(changes.back());
   } else if (const Rule* const rule = FindRule(kRules, call.command->name)) {
     for (const ChangedKey& change : changes) {
       emitter.EmitNew(change);
@@ -365,14 +371,32 @@ absl::Status RunWithEvents(Call& call) {
   return absl::OkStatus();
 }
 
-// Returns the time in ms after which the key expires without a message; 0 means never. An embedded
-// database reports expired keys, but a cluster doesn't.
+// Returns the time in ms after which the key or a field expires without a message; 0 means never.
+// An embedded database reports expired keys, but a cluster doesn't.
 uint64_t TimeToLive(Call& call, std::string_view key) {
   if (!call.host.backend.may_overlap()) return 0;
   const absl::StatusOr<const backend::Object*> object = call.keyspace.Find(call.database, key);
-  if (!object.ok() || *object == nullptr || (*object)->expiry_ms == 0) return 0;
+  if (!object.ok() || *object == nullptr) return 0;
+  uint64_t expiry_ms = (*object)->expiry_ms;
+  const backend::ExpiringFields& fields = (*object)->fields;
+  if (fields && (expiry_ms == 0 || fields.first_ms < expiry_ms)) expiry_ms = fields.first_ms;
+  if (expiry_ms == 0) return 0;
   const uint64_t now_ms = call.keyspace.now_ms();
-  return std::max((*object)->expiry_ms, now_ms) - now_ms + 1;
+  return std::max(expiry_ms, now_ms) - now_ms + 1;
+}
+
+// Adds an event that belongs to no command.
+void EmitFirst(Host& host, uint32_t cause, std::string_view name, int database,
+               std::string_view key) {
+  if ((host.event_classes & cause) == 0) return;
+  const auto send = [&host](const std::string& channel, std::string_view payload) {
+    if (host.messages.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
+    host.messages.outbox.AddFirst({.channel = channel, .payload = std::string(payload)});
+  };
+  if ((host.event_classes & kKeyspaceChannel) != 0) {
+    send(KeyspaceChannel(database, key), name);
+  }
+  if ((host.event_classes & kKeyeventChannel) != 0) send(KeyeventChannel(database, name), key);
 }
 
 }  // namespace
@@ -406,16 +430,18 @@ void NoteRemovedKey(Host& host, uint32_t cause, int database, std::string_view k
     host.messages.outbox.AddFirst(
         {.kind = Topic::kChangedKey, .channel = std::string(key), .payload = {}});
   }
-  if ((host.event_classes & cause) == 0) return;
-  const std::string_view name = cause == kEvictedEvent ? "evicted" : "expired";
-  const auto send = [&host](const std::string& channel, std::string_view payload) {
-    if (host.messages.subscriptions.CountReceivers(Topic::kChannel, channel) == 0) return;
-    host.messages.outbox.AddFirst({.channel = channel, .payload = std::string(payload)});
-  };
-  if ((host.event_classes & kKeyspaceChannel) != 0) {
-    send(KeyspaceChannel(database, key), name);
-  }
-  if ((host.event_classes & kKeyeventChannel) != 0) send(KeyeventChannel(database, name), key);
+  const std::string_view expired = cause == kHashEvent ? "hexpired" : "expired";
+  EmitFirst(host, cause, cause == kEvictedEvent ? "evicted" : expired, database, key);
+}
+
+void NoteExpiredFields(Host& host, int database, std::string_view key, uint64_t fields) {
+  host.statistics.expired_fields.Add(fields);
+  NoteRemovedKey(host, kHashEvent, database, key);
+}
+
+void NoteEndedHash(Host& host, int database, std::string_view key, uint64_t fields) {
+  NoteExpiredFields(host, database, key, fields);
+  EmitFirst(host, kGenericEvent, "del", database, key);
 }
 
 }  // namespace nokv::command

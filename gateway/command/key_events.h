@@ -29,4 +29,10 @@ void NoteUnknownChange(Host& host);
 // `cause` is kExpiredEvent or kEvictedEvent.
 void NoteRemovedKey(Host& host, uint32_t cause, int database, std::string_view key);
 
+// Counts expired fields that were removed, and adds their event and the message for Tracking.
+void NoteExpiredFields(Host& host, int database, std::string_view key, uint64_t fields);
+
+// The same for the last fields of a hash, which is gone with them.
+void NoteEndedHash(Host& host, int database, std::string_view key, uint64_t fields);
+
 }  // namespace nokv::command

@@ -46,6 +46,10 @@ std::optional<ScanOptions> ReadScanOptions(Call& call, size_t first) {
     } else if (IsWord(arguments[i], "type") && has_value && call.command->handler == Scan) {
       options.type = arguments[i + 1];
       continue;
+    } else if (IsWord(arguments[i], "novalues") && call.command->group == Group::kHash) {
+      options.only_names = true;
+      --i;  // It has no value.
+      continue;
     }
     call.reply.Error(kSyntaxError);
     return std::nullopt;

@@ -20,6 +20,7 @@ struct ScanOptions {
   size_t elements_max = 10;
   std::string_view pattern = "*";
   std::optional<std::string_view> type;  // Only for SCAN.
+  bool only_names = false;               // NOVALUES of HSCAN.
 };
 
 // Reads the options from arguments[first] on. Returns nullopt if it has replied with an error.

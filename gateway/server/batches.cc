@@ -51,6 +51,7 @@ void Server::StartBatches() {
     host_.messages.outbox.AddFirst({.kind = command::Topic::kNoKeys, .channel = {}, .payload = {}});
   }
   wakeups_.EndLateHandovers(now_nanos);
+  field_sweep_.Advance(last_upkeep_ms_);
   std::unique_ptr<OpenBatch> batch = NewBatch(now_nanos);
   expired_keys_.set_is_wanted(batch->commands.wants_expired_keys());
   for (const ExpiredKey& expired : expired_keys_.Take()) {

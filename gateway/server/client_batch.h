@@ -105,6 +105,10 @@ class ClientBatch final : public backend::CommandBatch {
     command::NoteRemovedKey(host_, command::kEvictedEvent, database, key);
   }
 
+  void NoteEndedHash(int database, std::string_view key, uint64_t fields) override {
+    command::NoteEndedHash(host_, database, key, fields);
+  }
+
   void NameKeys(size_t index, std::vector<backend::KeyUse>* keys) const override;
   void NameBlockKeys(size_t index, std::vector<backend::KeyUse>* keys) const override;
   absl::Status Run(size_t index, backend::Keyspace& keyspace) override;

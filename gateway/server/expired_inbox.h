@@ -16,6 +16,7 @@ namespace nokv::server {
 struct ExpiredKey {
   int database = 0;
   std::string key;
+  uint64_t ended_fields = 0;  // For FieldSweep: the hash is gone with so many expired fields.
 };
 
 class ExpiredInbox {

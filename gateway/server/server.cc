@@ -132,7 +132,7 @@ absl::Status Server::Run() {
   exports_.Stop();
   // Nothing reads the links from now on, so they would end each poll at once.
   epoll_ctl(poller_, EPOLL_CTL_DEL, peers_.poller(), nullptr);
-  while (!open_.empty()) {
+  while (!open_.empty() || field_sweep_.is_open()) {
     RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
     FinishBatches();
   }
@@ -199,7 +199,7 @@ int Server::PollTimeoutMs() const {
   const bool has_released = host_.clients.pause.held() > 0 && !host_.clients.pause.is_on();
   const bool has_input = !ready_.empty() || host_.clients.waiters.has_woken() || has_released ||
                          key_polls_.HasHints(host_.clients.waiters);
-  if ((has_input || backend_.is_behind()) && MayStartBatch()) return 0;
+  if ((has_input || backend_.is_behind() || field_sweep_.is_behind()) && MayStartBatch()) return 0;
   const uint64_t now_ms = host_.now_ms();
   const uint64_t deadline_ms = host_.clients.waiters.next_deadline_ms().value_or(UINT64_MAX);
   const uint64_t wait_ms = std::max(deadline_ms, now_ms) - now_ms;
@@ -207,7 +207,8 @@ int Server::PollTimeoutMs() const {
 }
 
 bool Server::IsUpkeepDue() const {
-  if (backend_.is_behind() || key_polls_.HasHints(host_.clients.waiters)) return true;
+  if (backend_.is_behind() || field_sweep_.is_behind()) return true;
+  if (key_polls_.HasHints(host_.clients.waiters)) return true;
   return host_.clock.MonotonicNanos() / 1'000'000 >= last_upkeep_ms_ + kUpkeepPeriodMs;
 }
 

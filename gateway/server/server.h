@@ -26,6 +26,7 @@
 #include "gateway/server/connection.h"
 #include "gateway/server/expired_inbox.h"
 #include "gateway/server/exports.h"
+#include "gateway/server/field_sweep.h"
 #include "gateway/server/key_polls.h"
 #include "gateway/server/open_batch.h"
 #include "gateway/server/options.h"
@@ -88,6 +89,9 @@ class Server {
 
   // The inbox for the expired keys of a cluster, whose backend doesn't remove them.
   ExpiredInbox& expired_keys() { return expired_keys_; }
+
+  // The same for hashes with expired fields.
+  ExpiredInbox& due_hashes() { return field_sweep_.inbox(); }
 
   // Sets the file of SAVE and BGSAVE. Call this before Run().
   void SetRdbFile(vfs::FileSystem& files, const std::string& path) {
@@ -210,6 +214,7 @@ class Server {
   std::vector<uint64_t> reached_;  // Subscribers with messages that are not sent.
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).
   ExpiredInbox expired_keys_;
+  FieldSweep field_sweep_{host_, backend_};
   PeerLinks peers_;
   Announcer announcer_;
   bool has_peer_events_ = false;

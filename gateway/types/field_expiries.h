@@ -3,7 +3,8 @@
 //
 //   expiry = 't' hash:u64 name              -> expiry_ms:u64     the hash is that of members.h
 //   order  = 'x' expiry_ms:u64 hash:u64 name -> nothing
-//   node   = 'c' level:u8 prefix:u64        -> (digit:u8 fields:varint)...
+//   node   = 'c' prefix:u64                 -> (digit:u8 fields:varint)...
+//   prefix = a bit 1, then the first 0 to 7 digits of an expiry
 //   header = swept:u64, little-endian, after the header of the hash
 //
 // Other numbers are big-endian. The nodes are a radix tree over the 8 digits of an expiry, each of

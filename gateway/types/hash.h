@@ -86,6 +86,9 @@ class Hash {
   absl::Status VisitAll(Visitor visit) const;
   absl::Status VisitWithExpiries(ExpiryVisitor visit) const;
 
+  // Drops the expired fields from a page of ScanMembers().
+  absl::Status DropExpired(MemberPage* page) const;
+
   // `words` has a name and a value for each field. They must stay valid until the batch ends.
   // `expiries_ms` is empty, or has an expiry for each field, with 0 for never. Returns the number
   // of new fields. Fails as Edit().
@@ -121,8 +124,15 @@ class Hash {
   absl::StatusOr<uint64_t> SetRecords(std::span<const std::string_view> words);
   absl::StatusOr<uint64_t> RemovePacked(std::span<const std::string_view> names);
   absl::StatusOr<uint64_t> RemoveRecords(std::span<const std::string_view> names);
+  absl::Status StoreSmall(std::span<const FieldRead> before, std::span<const FieldEdit> after);
   absl::Status StoreAll(std::vector<FieldEdit> fields);
   absl::Status StoreRecords(std::span<const FieldRead> before, std::span<const FieldEdit> after);
+  void SetExpiring(const backend::ExpiringFields& fields);
+
+  bool is_empty() const {
+    return size_ == 0 || (object_.fields.are_all && IsPast(object_.fields.last_ms));
+  }
+
   absl::Status MakeLarge();
   absl::Status Store(std::string payload);
   absl::Status StoreHeader();

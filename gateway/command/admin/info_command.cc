@@ -214,6 +214,7 @@ absl::Status AddStats(Call& call, std::string& out) {
   AddZeros(out,
            "total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_kbps "
            "instantaneous_output_repl_kbps sync_full sync_partial_ok sync_partial_err");
+  AddLine(out, "expired_subkeys", statistics.expired_fields.since_reset());
   AddLine(out, "expired_keys",
           call.host.backend.expired_keys() - call.host.process.expired_keys_at_reset);
   AddZeros(out,

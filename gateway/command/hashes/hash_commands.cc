@@ -20,15 +20,6 @@ namespace {
 using types::FieldRead;
 using types::Hash;
 
-// Replies with an error and returns false if a name or a value is too long to be stored.
-bool CheckFieldsFit(Call& call, std::span<const std::string_view> words) {
-  for (size_t i = 0; i + 1 < words.size(); i += 2) {
-    if (!CheckMemberFits(call, words[i])) return false;
-    if (!CheckFitsKeyspace(call, words[i + 1].size())) return false;
-  }
-  return true;
-}
-
 // Reads one field of the hash at the command's key. Returns nullopt if it has replied with an
 // error.
 absl::StatusOr<std::optional<FieldRead>> ReadField(Call& call, bool wants_value) {
@@ -43,13 +34,21 @@ void AnswerValue(Call& call, const FieldRead& field) {
   field.is_found ? call.reply.Bulk(field.value) : call.reply.Null();
 }
 
-// Stores a computed value in the field that HINCRBY or HINCRBYFLOAT names.
-absl::Status SetComputed(Call& call, Hash& hash, std::string_view text) {
-  const std::array<std::string_view, 2> words = {call.arguments[2], call.keyspace.Keep(text)};
-  return hash.Set(words).status();
+// Stores a computed value in the field that HINCRBY or HINCRBYFLOAT has read, and keeps its expiry.
+absl::Status SetComputed(Call& call, Hash& hash, const FieldRead& field, std::string_view text) {
+  const std::array<std::string_view, 2> words = {field.name, call.keyspace.Keep(text)};
+  return hash.Set(words, {&field.expiry_ms, 1}).status();
 }
 
 }  // namespace
+
+bool CheckFieldsFit(Call& call, std::span<const std::string_view> words) {
+  for (size_t i = 0; i + 1 < words.size(); i += 2) {
+    if (!CheckMemberFits(call, words[i])) return false;
+    if (!CheckFitsKeyspace(call, words[i + 1].size())) return false;
+  }
+  return true;
+}
 
 absl::StatusOr<std::optional<Hash>> FindHash(Call& call, std::string_view key) {
   ASSIGN_OR_RETURN(const FoundObject found, FindObject(call, key, backend::ObjectType::kHash));
@@ -130,7 +129,9 @@ absl::Status HStrLen(Call& call) {
 
 absl::Status HLen(Call& call) {
   ASSIGN_OR_RETURN(const std::optional<Hash> hash, FindHash(call, call.arguments[1]));
-  if (hash) call.reply.Integer(static_cast<int64_t>(hash->size()));
+  if (!hash) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const uint64_t count, hash->Count());
+  call.reply.Integer(static_cast<int64_t>(count));
   return absl::OkStatus();
 }
 
@@ -150,7 +151,7 @@ absl::Status HIncrBy(Call& call) {
   } else {
     char digits[24];
     const char* const end = std::to_chars(digits, digits + sizeof(digits), sum).ptr;
-    RETURN_IF_ERROR(SetComputed(call, *hash, {digits, static_cast<size_t>(end - digits)}));
+    RETURN_IF_ERROR(SetComputed(call, *hash, field, {digits, static_cast<size_t>(end - digits)}));
     call.reply.Integer(sum);
   }
   return absl::OkStatus();
@@ -173,7 +174,7 @@ absl::Status HIncrByFloat(Call& call) {
     call.reply.Error("ERR increment would produce NaN or Infinity");
   } else {
     const std::string text = FloatToText(*old + *delta);
-    RETURN_IF_ERROR(SetComputed(call, *hash, text));
+    RETURN_IF_ERROR(SetComputed(call, *hash, field, text));
     call.reply.Bulk(text);
   }
   return absl::OkStatus();

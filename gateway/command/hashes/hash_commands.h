@@ -11,6 +11,14 @@
 
 namespace nokv::command {
 
+// field_expiry_commands.cc
+absl::Status HExpire(Call& call);  // Also HEXPIREAT, HPEXPIRE and HPEXPIREAT.
+absl::Status HGetDel(Call& call);
+absl::Status HGetEx(Call& call);
+absl::Status HPersist(Call& call);
+absl::Status HSetEx(Call& call);
+absl::Status HTtl(Call& call);  // Also HPTTL, HEXPIRETIME and HPEXPIRETIME.
+
 // hash_commands.cc
 absl::Status HDel(Call& call);
 absl::Status HExists(Call& call);
@@ -29,6 +37,9 @@ absl::Status HKeys(Call& call);
 absl::Status HRandField(Call& call);
 absl::Status HScan(Call& call);
 absl::Status HVals(Call& call);
+
+// Replies with an error and returns false if a name or a value is too long to be stored.
+bool CheckFieldsFit(Call& call, std::span<const std::string_view> words);
 
 // Returns the hash at the key; it is empty if the key is absent. Returns nullopt if it has replied
 // with WRONGTYPE.

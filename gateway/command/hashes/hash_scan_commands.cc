@@ -13,8 +13,9 @@ enum class Parts { kNames, kValues, kBoth };
 absl::Status AnswerAll(Call& call, Parts parts) {
   ASSIGN_OR_RETURN(const std::optional<Hash> hash, FindHash(call, call.arguments[1]));
   if (!hash) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const uint64_t count, hash->Count());
   const ReplyLimit limit(call);
-  parts == Parts::kBoth ? call.reply.Map(hash->size()) : call.reply.Array(hash->size());
+  parts == Parts::kBoth ? call.reply.Map(count) : call.reply.Array(count);
   uint64_t fields = 0;
   const auto answer = [&](std::string_view name, std::string_view value) {
     if (parts != Parts::kValues) call.reply.Bulk(name);
@@ -24,15 +25,19 @@ absl::Status AnswerAll(Call& call, Parts parts) {
   };
   RETURN_IF_ERROR(hash->VisitAll(answer));
   RETURN_IF_ERROR(limit.status());
-  if (fields == hash->size()) return absl::OkStatus();
-  return DataLossError("a hash has {} fields, but {} in its header", fields, hash->size());
+  if (fields == count) return absl::OkStatus();
+  return DataLossError("a hash has {} fields, but {} in its header", fields, count);
 }
 
 // Calls `use` with an ElementSource for the fields of the hash.
 template <typename Use>
 absl::Status WithFields(const Hash& hash, Use&& use) {
   const auto visit_all = [&](ElementSource::Visitor visit) { return hash.VisitAll(visit); };
-  return use(ElementSource{.size = hash.size(), .object = hash.object(), .visit_all = visit_all});
+  ASSIGN_OR_RETURN(const uint64_t count, hash.Count());
+  return use(ElementSource{.size = count,
+                           .object = hash.object(),
+                           .visit_all = visit_all,
+                           .partly_expired = count < hash.size() ? &hash : nullptr});
 }
 
 }  // namespace

@@ -85,7 +85,7 @@ absl::Status SetExpiry(Call& call, Unit unit, int64_t base_ms) {
 
   const std::string_view key = call.arguments[1];
   ASSIGN_OR_RETURN(const backend::Object* object, call.keyspace.Find(call.database, key));
-  if (object == nullptr || !Allows(*conditions, object->expiry_ms, *when)) {
+  if (object == nullptr || !Allows(*conditions, object->key_expiry_ms(), *when)) {
     call.reply.Integer(0);
     return absl::OkStatus();
   }
@@ -93,7 +93,7 @@ absl::Status SetExpiry(Call& call, Unit unit, int64_t base_ms) {
     RETURN_IF_ERROR(call.keyspace.Remove(call.database, key).status());
   } else {
     backend::Object changed = *object;
-    changed.expiry_ms = static_cast<uint64_t>(*when);
+    changed.SetKeyExpiry(static_cast<uint64_t>(*when));
     RETURN_IF_ERROR(call.keyspace.Put(call.database, key, changed));
   }
   call.reply.Integer(1);
@@ -106,10 +106,10 @@ absl::Status AnswerExpiry(Call& call, Convert&& convert) {
   ASSIGN_OR_RETURN(const backend::Object* object, LookUp(call, call.arguments[1]));
   if (object == nullptr) {
     call.reply.Integer(-2);
-  } else if (object->expiry_ms == 0) {
+  } else if (object->key_expiry_ms() == 0) {
     call.reply.Integer(-1);
   } else {
-    call.reply.Integer(static_cast<int64_t>(convert(object->expiry_ms)));
+    call.reply.Integer(static_cast<int64_t>(convert(object->key_expiry_ms())));
   }
   return absl::OkStatus();
 }
@@ -149,10 +149,10 @@ absl::Status PExpireTime(Call& call) {
 absl::Status Persist(Call& call) {
   const std::string_view key = call.arguments[1];
   ASSIGN_OR_RETURN(const backend::Object* object, call.keyspace.Find(call.database, key));
-  const bool expires = object != nullptr && object->expiry_ms != 0;
+  const bool expires = object != nullptr && object->key_expiry_ms() != 0;
   if (expires) {
     backend::Object changed = *object;
-    changed.expiry_ms = 0;
+    changed.SetKeyExpiry(0);
     RETURN_IF_ERROR(call.keyspace.Put(call.database, key, changed));
   }
   call.reply.Integer(expires ? 1 : 0);

@@ -45,7 +45,8 @@ std::string_view EncodingName(Call& call, const backend::Object& object) {
     }
     case backend::ObjectType::kHash: {
       const types::Hash hash(call.keyspace, call.database, key, &object);
-      return hash.is_hashtable() ? "hashtable" : "listpack";
+      if (hash.is_hashtable()) return "hashtable";
+      return hash.had_expiry() ? "listpackex" : "listpack";
     }
     case backend::ObjectType::kStream:
       return "stream";

@@ -24,10 +24,10 @@ namespace {
 // The restore waits for a PD whose time is at most this far behind the data.
 constexpr uint64_t kClockWaitMsMax = 60'000;
 
-// Without an object, records and owner rows only wait for a gateway's sweep.
+// Without an object, records, owner rows and due hashes only wait for a gateway's sweep.
 bool IsLeftOfCollection(std::string_view key) {
   if (key.size() < 2 || key[0] != backend::kSystemByte) return false;
-  return key[1] == backend::kOwnerSpace ||
+  return key[1] == backend::kOwnerSpace || key[1] == backend::kDueHashSpace ||
          (key[1] == backend::kObjectSpace && backend::IsRecordKey(key));
 }
 

@@ -82,6 +82,7 @@ class Planner {
         break;
       case KeyKind::kDropped:
       case KeyKind::kExpiry:
+      case KeyKind::kDueHash:
       case KeyKind::kSummary:
         return absl::OkStatus();
       case KeyKind::kOfClusters:

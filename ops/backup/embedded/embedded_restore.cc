@@ -61,7 +61,7 @@ class RowLoader {
 
   absl::Status Add(const Row& row) {
     const KeyKind kind = KindOfKey(row.key);
-    if (kind == KeyKind::kOfClusters) return absl::OkStatus();
+    if (kind == KeyKind::kOfClusters || kind == KeyKind::kDueHash) return absl::OkStatus();
     if (const std::string_view misfit = MisfitInEmbedded(kind, row); !misfit.empty()) {
       Misfits misfits;
       misfits.Add(misfit, row.key);
@@ -151,7 +151,7 @@ absl::Status CheckFitsEmbedded(RowSource& source, Progress& progress) {
   Misfits misfits;
   RETURN_IF_ERROR(ScanWithProgress(source, "checking the data", progress, [&](const Row& row) {
     const KeyKind kind = KindOfKey(row.key);
-    if (kind == KeyKind::kOfClusters) return absl::OkStatus();
+    if (kind == KeyKind::kOfClusters || kind == KeyKind::kDueHash) return absl::OkStatus();
     const std::string_view misfit = MisfitInEmbedded(kind, row);
     if (!misfit.empty()) misfits.Add(misfit, row.key);
     return kind == KeyKind::kObject ? ObjectOfRow(row).status() : absl::OkStatus();

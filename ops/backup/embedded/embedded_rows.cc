@@ -97,6 +97,8 @@ class EmbeddedScan {
       object.has_chunks = true;
     }
     RETURN_IF_ERROR(Pass(RowOfObject(key, object, &buffer_)));
+    if (object.fields)
+      RETURN_IF_ERROR(Pass({backend::DueHashKey(object.fields.first_ms, key), {}}));
     if (!object.collection) return absl::OkStatus();
     const std::string owner = backend::CollectionKey(backend::kOwnerSpace, object.collection);
     return Pass({.key = owner, .value = key});

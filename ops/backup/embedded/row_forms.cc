@@ -47,6 +47,9 @@ KeyKind KindOfKey(std::string_view key) {
       space == backend::kDueSpace) {
     return KeyKind::kOfClusters;
   }
+  if (space == backend::kDueHashSpace) {
+    return key.ends_with(kObjectKeyEnd) ? KeyKind::kDueHash : KeyKind::kForeign;
+  }
   if (space == backend::kUserSpace) return KeyKind::kUser;
   if (key.size() == 2) {
     return space == backend::kFormatSpace ? KeyKind::kSummary : KeyKind::kForeign;

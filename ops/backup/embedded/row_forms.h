@@ -25,6 +25,7 @@ enum class KeyKind : uint8_t {
   kRecord,
   kDropped,
   kExpiry,
+  kDueHash,     // Both forms have these rows, but a conversion derives them from the objects.
   kSummary,     // The counts of a database, or the format.
   kUser,        // A user, or whether authentication is enabled.
   kOfClusters,  // Owners, gateways and due keys.

@@ -45,6 +45,7 @@ bool SelectedRows::IsChosen(std::string_view key) const {
     if (key >= range.start && (range.end.empty() || key < range.end)) return false;
   }
   const KeyKind kind = KindOfKey(key);
+  if (kind == KeyKind::kDueHash) return false;
   if (kind == KeyKind::kUser) return !selection_.LacksUsers();
   if (kind != KeyKind::kObject || !selection_.redis_database) return kind != KeyKind::kOfClusters;
   const std::optional<backend::DecodedKey> object = backend::DecodeObjectKey(key);
@@ -113,13 +114,18 @@ absl::Status SelectedRows::Scan(const KeyRange& range, RowVisitor visit) {
   return ScanChosen(range, [&](const Row& row) -> absl::StatusOr<bool> {
     const KeyKind kind = KindOfKey(row.key);
     backend::Collection id;
+    uint64_t due_ms = 0;
     if (kind == KeyKind::kRecord) id = backend::CollectionOf(row.key);
     if (kind == KeyKind::kObject) {
       ASSIGN_OR_RETURN(const backend::Object object, ObjectOfRow(row));
       id = object.collection;
+      due_ms = object.fields.first_ms;
     }
     if (id && !collections_.contains(id)) return true;
-    ASSIGN_OR_RETURN(const bool goes_on, visit(row));
+    ASSIGN_OR_RETURN(bool goes_on, visit(row));
+    if (goes_on && due_ms != 0) {
+      ASSIGN_OR_RETURN(goes_on, visit({.key = backend::DueHashKey(due_ms, row.key), .value = {}}));
+    }
     if (!goes_on || !id || kind != KeyKind::kObject) return goes_on;
     return visit({.key = backend::CollectionKey(backend::kOwnerSpace, id), .value = row.key});
   });

@@ -47,7 +47,7 @@ bool IsBookkeeping(std::string_view key) {
     return key.size() > 2 && backend::DatabaseOf(key) == backend::kSystemDatabase;
   }
   return key[1] == backend::kGatewaySpace || key[1] == backend::kDueSpace ||
-         key[1] == backend::kOwnerSpace;
+         key[1] == backend::kOwnerSpace || key[1] == backend::kDueHashSpace;
 }
 
 template <typename Keys>

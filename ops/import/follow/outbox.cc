@@ -59,7 +59,8 @@ void OutboxWriter::AddRecord(uint64_t offset, WriteBatch* batch) {
     if (change.column_family != kDefaultColumnFamily) return;
     const bool is_data = IsInSpace(change.key, backend::kObjectSpace);
     if (change.kind != ChangeKind::kDeleteRange) {
-      if (is_data || IsInSpace(change.key, backend::kDroppedSpace)) {
+      if (is_data || IsInSpace(change.key, backend::kDroppedSpace) ||
+          IsInSpace(change.key, backend::kDueHashSpace)) {
         PutLengthPrefixed(record, change.key);
       }
       return;

@@ -111,7 +111,7 @@ absl::Status ValueKeyspace::VisitRecords(std::span<const backend::RecordRange> r
 
 absl::Status ValueKeyspace::LimitMemory(RecordSink sink) {
   RETURN_IF_ERROR(PassAppended(sink));
-  if (!only_appends_) {
+  if (!only_appends_ || changes_.size() > 0) {
     const size_t bytes = arena_.size_bytes() + changes_.size() * kBytesPerChange;
     if (bytes <= options_.memory_bytes) return absl::OkStatus();
     RETURN_IF_ERROR(caches_.Finish(*this));

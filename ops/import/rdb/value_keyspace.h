@@ -18,6 +18,7 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/keyspace.h"
 #include "gateway/backend/record_changes.h"
+#include "gateway/types/field_expiries.h"
 
 #include <absl/functional/function_ref.h>
 
@@ -121,7 +122,8 @@ class ValueKeyspace final : public backend::Keyspace {
   static absl::Status HasOnlyOneKey() { return InternalError("an import sees only one key"); }
 
   bool IsAppended(std::string_view key) const {
-    return only_appends_ || (appends_members_ && key.starts_with(backend::kMemberSpace));
+    if (only_appends_) return !key.starts_with(types::kExpiryNodeSpace);
+    return appends_members_ && key.starts_with(backend::kMemberSpace);
   }
 
   // Returns the encoded key in reserved memory of the arena.
