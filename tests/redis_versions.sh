@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Moves data between NoKV and newer servers than Debian's: by RESTORE, by RDB files and by --follow.
+# Also compares the commands that Redis 7.0 lacks with Redis 8.
 #
 # usage: tests/redis_versions.sh
 #
@@ -9,7 +10,7 @@ set -euo pipefail
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 if (($# > 0)); then
-  sed -n '2,7s/^# \?//p' tests/redis_versions.sh
+  sed -n '2,8s/^# \?//p' tests/redis_versions.sh
   [[ $1 == -h || $1 == --help ]] && exit 0 || exit 2
 fi
 
@@ -31,3 +32,4 @@ fi
 export NOKV_TEST_REDIS_SERVERS
 echo "servers: $NOKV_TEST_REDIS_SERVERS"
 ctest --preset release -j "$(nproc)" --no-tests=error -R '^redis_(restore|save|import|follow|hosted|shards)_test$'
+tests/integration/run redis_newer_differential build/release/bin

@@ -11,6 +11,7 @@
 //   script   = FF 'd' FF epoch:u64 ...              -> gateway/cluster/shared/stored_scripts.h
 //   counts   = FF 'c' database                      -> keys:u64 expiring:u64, little-endian
 //   format   = FF 'f'                               -> format_record.h
+//   sync     = FF 'f' "sync"                        -> never stored; WAITAOF deletes it
 //   checking = FF 'u'                               -> lib/auth/users/user_store.h
 //   user     = FF 'u' name                          -> lib/auth/users/user.h
 //   rest     = slot:u16 hash:40 escaped

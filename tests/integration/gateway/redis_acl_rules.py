@@ -3,10 +3,13 @@
 import random
 import re
 
+import redis_newer_commands
+
 KEYS = ["a1", "a2", "b1", "b2", "c"]
 CHANNELS = ["news", "news1", "other"]
 PATTERNS = ["a*", "b?", "[ac]*", "*1", "c", "*", "b2", "a[^1]"]
-OWN_COMMANDS = re.compile(r"sentinel|client\|setinfo|nokv\.")  # Redis 7.0 doesn't have these.
+# Redis 7.0 doesn't have these.
+OWN_COMMANDS = re.compile("|".join(map(re.escape, ["sentinel", "nokv.", *redis_newer_commands.NAMES])))
 
 # K stands for a key, and C for a channel. No reply depends on the time or on the server.
 COMMANDS = """GET K; SET K 1; SET K 2 GET; SET K get; INCR K; APPEND K 3; STRLEN K; EXISTS K K; DEL K K

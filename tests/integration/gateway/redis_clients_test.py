@@ -14,12 +14,13 @@ import unittest
 
 from harness import redis_server
 from harness.redis_server import Nokv, RealRedis, encode
+from redis_newer_commands import NAMES, NEW_OPTIONS
 
 BINARY = sys.argv[1] if len(sys.argv) > 1 else ""
 
-# One is from Redis 7.2, and gateways send the other one to each other.
+# redis_newer_differential.py compares NAMES with Redis 8. Gateways send NOKV.FOLLOW to each other.
 # redis-server has SENTINEL only if it is a sentinel.
-NOT_IN_REDIS = {"client|setinfo", "nokv.follow", "sentinel", *(f"sentinel|{name}" for name in (
+NOT_IN_REDIS = {*NAMES, "nokv.follow", "sentinel", *(f"sentinel|{name}" for name in (
     "ckquorum get-master-addr-by-name help master masters myid replicas sentinels slaves".split()))}
 
 # Commands with the same reply at both servers. They don't depend on each other.
@@ -162,14 +163,15 @@ def nested(reply):
     return read(0)[0]
 
 
-def arguments_of(docs):
-    """The arguments in a reply of COMMAND DOCS, without their history."""
+def arguments_of(docs, new_option=None):
+    """The arguments in a reply of COMMAND DOCS, without their history and `new_option`."""
     if not isinstance(docs, list):
         return docs
     pairs = dict(zip(docs[::2], docs[1::2])) if docs and isinstance(docs[0], str) else None
     if pairs is None or "name" not in pairs:
-        return [arguments_of(item) for item in docs]
-    return {name: arguments_of(value) for name, value in pairs.items() if "since" not in name}
+        return [arguments_of(item, new_option) for item in docs if not isinstance(item, list) or new_option not in item]
+    return {name: arguments_of(value, new_option) for name, value in pairs.items()
+            if "since" not in name and name != "display_text"}
 
 
 def without_addresses(lines):
@@ -291,7 +293,8 @@ class Conversations(unittest.TestCase):
                     def talk(connect):
                         client = connect()
                         client.ask("HELLO", protocol)
-                        return without_notes(client.ask("COMMAND", "INFO", name))
+                        reply = without_notes(client.ask("COMMAND", "INFO", name))
+                        return reply.replace(b"rank\r\n:-3", b"rank\r\n:3")  # ZRANK has WITHSCORE here.
                     self.compare(talk)
 
     def test_command_docs(self):
@@ -305,7 +308,7 @@ class Conversations(unittest.TestCase):
                 for client in clients:
                     docs = nested(client.ask("COMMAND", "DOCS", name))
                     pairs = dict(zip(docs[1][::2], docs[1][1::2])) if docs else {}
-                    found.append((pairs.get("group"), arguments_of(pairs.get("arguments"))))
+                    found.append((pairs.get("group"), arguments_of(pairs.get("arguments"), NEW_OPTIONS.get(name))))
                 if name not in NOT_IN_REDIS:
                     self.assertEqual(*found)
 

@@ -13,6 +13,8 @@ from redis_commands import HASHES, LISTS, SETS, SORTED_SETS
 
 BATCH = 64
 TIMES = {"TTL": 2, "PTTL": 2000, "EXPIRETIME": 2, "PEXPIRETIME": 2000}  # The tolerated difference.
+# The client's ID, the version, and the module that is built into Redis 8.
+OWN_IN_HELLO = rb"(?s)\$2\r\nid\r\n:\d+|version\r\n\$\d+\r\n[\d.]+|(?<=modules\r\n)(\*0\r\n|.*vectorset.*)"
 
 
 def elements(reply):
@@ -69,19 +71,22 @@ def is_same(words, mine, expected):
         return without_times(words, mine) == without_times(words, expected)
     if name in TIMES and min(int(mine[1:]), int(expected[1:])) > 0:
         return abs(int(mine[1:]) - int(expected[1:])) <= TIMES[name]
+    if name[:1] == "H" and name[1:] in TIMES:
+        mine, expected = elements(mine), elements(expected)
+        return len(mine) == len(expected) and all(is_same([name[1:]], *pair) for pair in zip(mine, expected))
     if name == "KEYS":
         return sorted(elements(mine)) == sorted(elements(expected))
     if name in UNORDERED:
         return sorted(groups(mine, name)) == sorted(groups(expected, name))
     if name in ("HSCAN", "SSCAN", "ZSCAN"):
+        name = "SSCAN" if "NOVALUES" in words else name
         (my_cursor, mine), (cursor, expected) = elements(mine), elements(expected)
         return my_cursor == cursor and sorted(groups(mine, name)) == sorted(groups(expected, name))
     if name == "SCAN":
         (my_cursor, my_keys), (cursor, keys) = elements(mine), elements(expected)
         return my_cursor == cursor and sorted(elements(my_keys)) == sorted(elements(keys))
     if name == "HELLO":
-        mine, expected = (re.sub(rb"\$2\r\nid\r\n:\d+", b"", reply) for reply in (mine, expected))
-        return mine == expected
+        return re.sub(OWN_IN_HELLO, b"", mine) == re.sub(OWN_IN_HELLO, b"", expected)
     if any(encoding in expected for encoding in (b"listpack", b"hashtable", b"intset", b"skiplist")):
         return False
     if name in ("HRANDFIELD", "SRANDMEMBER", "ZRANDMEMBER"):

@@ -33,7 +33,7 @@ BLOCKS_AND_SCRIPTS = [
 ]
 
 
-def compare_random_events(ours, theirs, count):
+def compare_random_events(ours, theirs, count, make_source=Source):
     """Describes the first command that causes other events than in Redis; None if there is none."""
     clients = [server.connect() for server in (ours, theirs)]
     subscribers = [server.connect() for server in (ours, theirs)]
@@ -42,7 +42,7 @@ def compare_random_events(ours, theirs, count):
             # Redis notices expired keys at other moments.
             client.ask("CONFIG", "SET", SETTING, "KEg$lshztn")
             subscriber.ask("PSUBSCRIBE", "__key*")
-        source = Source(SEED)
+        source = make_source(SEED)
         for number in range(count):
             words = source.watched_command()
             replies = [client.ask(*words)[:100] for client in clients]

@@ -64,9 +64,9 @@ local lib = redis redis.register_function('f', function() lib.register_function(
 local lib = redis redis.register_function('f', function() lib.x = 1 end)
 local n = 0 redis.register_function('f', function() n = n + 1 return n end)
 redis.register_function('f', function() redis.setresp(3) return redis.call('hgetall', 'none') end)
-redis.register_function('f', function() return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM} end)
+redis.register_function('f', function() return {redis.REDIS_VERSION:sub(1, 2), bit.rshift(redis.REDIS_VERSION_NUM, 16)} end)
 redis.register_function('f', function() getmetatable(_G).__index = {} end)
-redis.register_function('f', function() local n = {} for k in pairs(_G) do n[#n + 1] = k end table.sort(n) return n end)
+redis.register_function('f', function() local n = {} for k in pairs(_G) do if k ~= 'os' and k ~= 'server' then n[#n + 1] = k end end table.sort(n) return n end)
 redis.register_function('f', function() local n = {} for k in pairs(redis) do n[#n + 1] = k end table.sort(n) return n end)
 local lib = redis redis.register_function('f', function() local n = {} for k in pairs(lib) do n[#n + 1] = k end table.sort(n) return n end)
 """

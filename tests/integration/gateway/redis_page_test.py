@@ -16,13 +16,14 @@ PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/redis-comma
 BEGIN = "writes this table from the gateway's commands. -->\n"
 END = "<!-- end of the table -->\n"
 
-# The commands of Redis 7.0.15 by family, without those that only have subcommands.
+# The commands of Redis 7.4 and a few later ones by family, without those that only have subcommands.
 FAMILIES = {
     "strings": """append decr decrby get getdel getex getrange getset incr incrby incrbyfloat lcs mget
-        mset msetnx psetex set setex setnx setrange strlen substr""",
+        mset msetex msetnx psetex set setex setnx setrange strlen substr""",
     "bits": "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",
-    "hashes": """hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan
-        hset hsetnx hstrlen hvals""",
+    "hashes": """hdel hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby
+        hincrbyfloat hkeys hlen hmget hmset hpersist hpexpire hpexpireat hpexpiretime hpttl hrandfield
+        hscan hset hsetex hsetnx hstrlen httl hvals""",
     "lists": """blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush
         lpushx lrange lrem lset ltrim rpop rpoplpush rpush rpushx""",
     "sets": """sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember
@@ -40,7 +41,7 @@ FAMILIES = {
     "keys": """copy del dump exists expire expireat expiretime keys migrate move object|encoding
         object|freq object|help object|idletime object|refcount persist pexpire pexpireat
         pexpiretime pttl randomkey rename renamenx restore scan sort sort_ro touch ttl type
-        unlink wait""",
+        unlink wait waitaof""",
     "transactions": "discard exec multi unwatch watch",
     "scripts": """eval eval_ro evalsha evalsha_ro fcall fcall_ro function|delete function|dump
         function|flush function|help function|kill function|list function|load function|restore
@@ -50,7 +51,7 @@ FAMILIES = {
         pubsub|shardchannels pubsub|shardnumsub punsubscribe spublish ssubscribe subscribe
         sunsubscribe unsubscribe""",
     "connections": """auth client|caching client|getname client|getredir client|help client|id client|info
-        client|kill client|list client|no-evict client|pause client|reply client|setname
+        client|kill client|list client|no-evict client|no-touch client|pause client|reply client|setinfo client|setname
         client|tracking client|trackinginfo client|unblock client|unpause echo hello ping quit
         reset select""",
     "server": """acl|cat acl|deluser acl|dryrun acl|genpass acl|getuser acl|help acl|list acl|load
@@ -66,7 +67,7 @@ FAMILIES = {
     "cluster": """asking cluster|addslots cluster|addslotsrange cluster|bumpepoch
         cluster|count-failure-reports cluster|countkeysinslot cluster|delslots cluster|delslotsrange
         cluster|failover cluster|flushslots cluster|forget cluster|getkeysinslot cluster|help
-        cluster|info cluster|keyslot cluster|links cluster|meet cluster|myid cluster|nodes
+        cluster|info cluster|keyslot cluster|links cluster|meet cluster|myid cluster|myshardid cluster|nodes
         cluster|replicas cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch
         cluster|setslot cluster|shards cluster|slaves cluster|slots readonly readwrite""",
     # Only those for clients. Most others configure a sentinel.

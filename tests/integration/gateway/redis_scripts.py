@@ -142,7 +142,8 @@ return redis.acl_check_cmd('get', 'x')
 return redis.acl_check_cmd('nosuch')
 return redis.nosuch
 return redis.nosuch()
-return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, redis.LOG_DEBUG, redis.LOG_WARNING, redis.REPL_ALL}
+return {redis.REDIS_VERSION:sub(1, 2), bit.rshift(redis.REDIS_VERSION_NUM, 16)}
+return {redis.LOG_DEBUG, redis.LOG_WARNING, redis.REPL_ALL}
 local n = {} for k, v in pairs(redis) do n[#n + 1] = k .. type(v) end table.sort(n) return n
 
 -- Protected tables
@@ -160,10 +161,10 @@ rawset(redis, 'x', 1)
 table.insert(redis, 1)
 getmetatable('').__index = 1
 return rawget(redis, 'REPL_ALL')
-return os
+return package
 return print
 return getfenv
-local n = {} for k in pairs(_G) do if k:sub(1, 2) ~= '__' then n[#n + 1] = k end end table.sort(n) return n
+local n = {} for k in pairs(_G) do if k:sub(1, 2) ~= '__' and k ~= 'os' and k ~= 'server' then n[#n + 1] = k end end table.sort(n) return n
 local n = {} for k, v in pairs(string) do n[#n + 1] = k .. type(v) end table.sort(n) return n
 local n = {} for k, v in pairs(table) do n[#n + 1] = k .. type(v) end table.sort(n) return n
 local n = {} for k, v in pairs(math) do n[#n + 1] = k .. type(v) end table.sort(n) return n

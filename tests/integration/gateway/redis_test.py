@@ -139,7 +139,7 @@ class Protocol(Case):
         self.assertTrue(client.set("k", "v", ex=100, nx=True))
         self.assertIsNone(client.set("k", "v", nx=True))
         self.assertEqual(client.get("k"), b"v")
-        self.assertEqual(client.info()["redis_version"], "7.0.15")
+        self.assertEqual(client.info()["redis_version"], "7.4.0")
         # The fields that exporters, agents and status pages read.
         self.assertEqual([name for name in INFO_FIELDS.split() if name not in client.info()], [])
         self.assertEqual(client.info("keyspace")["db0"], {"keys": 1, "expires": 1, "avg_ttl": 0})

@@ -46,7 +46,7 @@ def play(server, steps):
                     clients.pop(other).close()
                     replies = [b"disconnected"]
                 for reply in replies:
-                    reply = re.sub(rb"\$2\r\nid\r\n:\d+", b"", reply)  # Of HELLO.
+                    reply = re.sub(rb"\$2\r\nid\r\n:\d+|version\r\n\$\d+\r\n[\d.]+", b"", reply)  # Of HELLO.
                     lines.append("%s %s: %r" % (words, other, reply))
         return lines
     finally:
