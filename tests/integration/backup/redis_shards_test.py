@@ -218,6 +218,12 @@ class Shards(Case):
         self.succeeds(*command)
         self.assert_equals_masters()
 
+        command[-1] = self.workdir = self.new_path()
+        for master in self.masters:  # As at a hosted cluster.
+            master.ask("ACL", "SETUSER", "copier", "~*", "+@all", "-@admin")
+        self.assertIs(self.succeeds(*command)["snapshot"], False)
+        self.assert_equals_masters()
+
     def test_files_come_in_and_gateways_give_files_that_import_again(self):
         self.start_shards()
         files, flags = self.back_up(self.port), self.cluster_flags()
