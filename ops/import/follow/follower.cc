@@ -18,6 +18,7 @@ namespace {
 constexpr double kCaughtUpSeconds = 1;
 constexpr double kBehindSeconds = 1.5;
 constexpr uint64_t kShowPeriodNanos = 100'000'000;
+constexpr int kSlotChecksMax = 30;  // One a second, for longer than a failover takes.
 
 absl::Status WithAdvice(const absl::Status& status, std::string_view advice) {
   return {status.code(), AbslView(fmt::format("{}\n{}", StdView(status.message()), advice))};
@@ -194,15 +195,19 @@ bool Follower::HasEnded() const {
 // Each master must still have its slots after its end. Otherwise it may have given keys away.
 absl::Status Follower::CheckSlots() {
   if (options_.follows) return shards_->status();  // Each end comes from a checked sample.
-  feeds_.clear();
-  return Await([this](const std::atomic<bool>& is_stopped) -> absl::Status {
+  const auto check = [this](const std::atomic<bool>& is_stopped) -> absl::Status {
     for (size_t i = 0; i < shards_->size(); ++i) {
       const Source master = shards_->SourceOf(i);
       ASSIGN_OR_RETURN(const auto link, SourceLink::Open(master, options_.clock, is_stopped));
       RETURN_IF_ERROR(shards_->Check(i, *link));
     }
     return absl::OkStatus();
-  });
+  };
+  for (int attempt = 1;; ++attempt) {
+    absl::Status status = Await(check);
+    if (!absl::IsUnavailable(status) || attempt == kSlotChecksMax) return status;
+    options_.clock.SleepFor(absl::Seconds(1));
+  }
 }
 
 absl::Status Follower::Take(size_t shard, const Piece& piece) {
