@@ -5,6 +5,7 @@
 #include "gateway/cluster/gateway_list.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 #include <variant>
 
@@ -41,15 +42,10 @@ Future<std::optional<client::Value>> StoredScripts::Get(std::string key, absl::D
   });
 }
 
-absl::StatusOr<mvcc::Timestamp> StoredScripts::Put(std::string key, std::string_view value) {
-  const auto answer = task_.Ask<client::WriteOutcome>([&](auto done) {
-    context_.client.Write(
-        {.key = std::move(key), .value = std::string(value), .timeout = deadline_.TimeLeft()},
-        std::move(done));
-  });
-  ASSIGN_OR_RETURN(const client::WriteOutcome outcome, AwaitAnswer(fetcher_, answer));
-  if (const auto* const committed = std::get_if<client::Committed>(&outcome)) return committed->at;
-  return UnavailableError("not executed: another gateway has changed the scripts");
+Future<client::WriteOutcome> StoredScripts::Put(client::WriteRequest request) {
+  request.timeout = deadline_.TimeLeft();
+  return task_.Ask<client::WriteOutcome>(
+      [&](auto done) { context_.client.Write(std::move(request), std::move(done)); });
 }
 
 absl::StatusOr<std::optional<std::string>> StoredScripts::Read(const backend::ScriptName& name) {
@@ -64,29 +60,36 @@ absl::StatusOr<std::optional<std::string>> StoredScripts::Read(const backend::Sc
   return std::optional<std::string>();
 }
 
-// A script counts twice if two clients store it at the same time. That only makes the limit lower.
+// Many clients load the same script when they start. Only the one whose write wins counts it.
 absl::StatusOr<bool> StoredScripts::Keep(const backend::ScriptName& name, std::string_view source) {
   if (source.size() > client::kValueBytesMax) return false;
   const std::string key = ScriptKey(name, ScriptLife::kKept);
-  ASSIGN_OR_RETURN(const std::optional<client::Value> known,
-                   AwaitAnswer(fetcher_, Get(key, deadline_.TimeLeft())));
+  const std::string size_key = StartOfEpoch(name.epoch) + 's';
+  const auto sizing = Get(size_key, deadline_.TimeLeft());
+  const auto starting = task_.Ask<mvcc::Timestamp>(
+      [&](auto done) { context_.client.GetTimestamp(deadline_.TimeLeft(), std::move(done)); });
+  ASSIGN_OR_RETURN(const mvcc::Timestamp start, AwaitAnswer(fetcher_, starting));
+  ASSIGN_OR_RETURN(const auto known, AwaitAnswer(fetcher_, Get(key, deadline_.TimeLeft())));
   if (known) return true;
-  const auto answer = task_.Ask<client::AddOutcome>([&](auto done) {
-    context_.client.Add({.key = StartOfEpoch(name.epoch) + 's',
-                         .delta = static_cast<int64_t>(source.size() + backend::kStoredScriptBytes),
-                         .timeout = deadline_.TimeLeft()},
-                        std::move(done));
-  });
-  RETURN_IF_ERROR(fetcher_.Await([&answer] { return answer->has_value(); }));
-  if (absl::IsResourceExhausted(answer->value().status())) return false;
-  ASSIGN_OR_RETURN(const client::AddOutcome outcome, answer->value());
-  const auto* const sum = std::get_if<client::Sum>(&outcome);
-  if (sum == nullptr || sum->value > kKeptScriptsBytesMax) {
+
+  ASSIGN_OR_RETURN(const auto size, AwaitAnswer(fetcher_, sizing));
+  int64_t used_bytes = 0;
+  if (size)
+    std::from_chars(size->bytes.data(), size->bytes.data() + size->bytes.size(), used_bytes);
+  const auto bytes = static_cast<int64_t>(source.size() + backend::kStoredScriptBytes);
+  if (used_bytes + bytes > kKeptScriptsBytesMax) {
     return ResourceExhaustedError(
         "the scripts of SCRIPT LOAD can have {} MiB together; remove them with SCRIPT FLUSH",
         kKeptScriptsBytesMax >> 20);
   }
-  RETURN_IF_ERROR(Put(key, source).status());
+
+  const auto writing = Put({.key = key, .value = std::string(source), .snapshot = start});
+  RETURN_IF_ERROR(fetcher_.Await([&writing] { return writing->has_value(); }));
+  if (absl::IsResourceExhausted(writing->value().status())) return false;
+  ASSIGN_OR_RETURN(const client::WriteOutcome outcome, writing->value());
+  if (std::holds_alternative<client::Committed>(outcome)) {
+    context_.client.Add({.key = size_key, .delta = bytes}, [](const auto&) {});
+  }
   return true;
 }
 
@@ -114,8 +117,10 @@ absl::Status StoredScripts::AwaitOffers() {
 }
 
 absl::StatusOr<uint64_t> StoredScripts::Flush() {
-  ASSIGN_OR_RETURN(const mvcc::Timestamp commit, Put(GatewayList::FlushKey(), {}));
-  return commit.bits();
+  ASSIGN_OR_RETURN(const client::WriteOutcome outcome,
+                   AwaitAnswer(fetcher_, Put({.key = GatewayList::FlushKey()})));
+  if (const auto* const done = std::get_if<client::Committed>(&outcome)) return done->at.bits();
+  return UnavailableError("not executed: another gateway has changed the scripts");
 }
 
 absl::Status StoredScripts::Await(absl::FunctionRef<bool()> condition, uint64_t wait_ms) {

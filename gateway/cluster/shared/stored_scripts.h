@@ -39,7 +39,7 @@ class StoredScripts final : public backend::ScriptStore {
 
  private:
   Future<std::optional<client::Value>> Get(std::string key, absl::Duration timeout);
-  absl::StatusOr<mvcc::Timestamp> Put(std::string key, std::string_view value);
+  Future<client::WriteOutcome> Put(client::WriteRequest request);
 
   Context& context_;
   Task& task_;

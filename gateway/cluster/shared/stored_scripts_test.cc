@@ -35,6 +35,19 @@ TEST_CASE("scripts are stored until SCRIPT FLUSH", "[cluster][shared]") {
   CHECK(f.RunElsewhere("return 3") == ":3\r\n");
 }
 
+TEST_CASE("the limit of SCRIPT LOAD counts each script once, and outlasts gateways",
+          "[cluster][shared]") {
+  SharingGateway f;
+  client::BlockingClient client(f.client, f.world.time);
+  const std::string size_key("\xff\x64\xff\0\0\0\0\0\0\0\1s", 12);
+  REQUIRE(client.Add({.key = size_key, .delta = (64 << 20) - 1100}).ok());
+  for (uint64_t id = 2; id < 10; ++id) f.Add(id, {"SCRIPT", "LOAD", "return 1"});
+  f.Run();
+  CHECK(f.RunElsewhere("return 1") == ":1\r\n");
+  CHECK(f({"SCRIPT", "LOAD", std::string(100, ' ')}).starts_with("-OOM"));
+  CHECK(f({"SCRIPT", "LOAD", "return 2"}) == Bulk(script::Sha1Hex("return 2")));
+}
+
 TEST_CASE("a known script needs no request", "[cluster][shared]") {
   SharingGateway f;
   f({"EVAL", "return 1", "0"});

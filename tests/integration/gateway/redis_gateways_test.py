@@ -4,10 +4,11 @@ Usage: run redis_gateways_test PROGRAMS [unittest arguments]
 """
 
 import hashlib
+import os
 
 from harness import cluster_case
 from harness.cluster_processes import ask
-from harness.redis_server import Raw, bulk
+from harness.redis_server import Nokv, Raw, bulk
 from redis_comparison import elements
 from redis_gateways import Gateways
 
@@ -55,7 +56,7 @@ class OneServer(cluster_case.Case):
     def check_watch(self, port, other):
         watcher, writer = self.connect(port), self.connect(other)
         for steps in ("SET k 1,DEL k", "MULTI,SET k 1,DEL k,EXEC", "RPUSH k 1,LPOP k", "SET k 1 PX 1",
-                      "SET k 1,FLUSHALL", "SET k 1,RENAME k l", "DEL k"):
+                      "SET k 1,FLUSHALL", "MULTI,SET k 1,FLUSHALL,EXEC", "SET k 1,RENAME k l", "DEL k"):
             self.assertEqual(watcher.ask("WATCH", *KEYS, "k"), OK)
             for step in steps.split(","):
                 writer.ask(*step.split())
@@ -79,6 +80,11 @@ class OneServer(cluster_case.Case):
         self.assertEqual([run_by_sha(third, f"return {n}")[:2] for n in range(3)], [b"-N", b":1", b":2"])
         self.gateways.wait_until_linked()
         self.check_user(third, first)
+
+    def test_watched_keys_of_an_embedded_database(self):
+        gateway = Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), os.path.join(self.scratch, "data"))
+        self.addCleanup(gateway.kill)
+        self.check_watch(gateway.port, gateway.port)
 
     def test_a_client_with_old_slots_finds_all_keys(self):
         known = self.start("--cluster-mode")
