@@ -42,6 +42,7 @@ std::string DescribeDelay(uint64_t store, const kv::v1::ChangesDelay& delay) {
                          delay.lock_key().empty() ? "" : " on " + mvcc::ShowKey(delay.lock_key()),
                          delay.region_id());
     case kv::v1::CHANGES_DELAY_REASON_REGION:
+      if (delay.region_id() == 0) return fmt::format("store {} waits for PD", store);
       return fmt::format("region {} on store {} waits for its majority, PD, a merge or a repair",
                          delay.region_id(), store);
     case kv::v1::CHANGES_DELAY_REASON_CATCHING_UP:

@@ -74,6 +74,7 @@ class Site final : public KvNetwork {
   Random random{1};
   int calls = 0;
   bool is_old = false;
+  bool stores_lack_pd = false;
 
  private:
   void Serve(const kv::v1::ChangesRequest& request, uint64_t end_ms, const Done& done) {
@@ -81,6 +82,11 @@ class Site final : public KvNetwork {
       if (world.is_down[request.context().peer().store_id()]) return done(UnavailableError("down"));
       kv::v1::CommandResult result;
       const bool is_ready = is_old || Fill(request, *result.mutable_changes());
+      if (stores_lack_pd) {
+        kv::v1::ChangesPage& page = *result.mutable_changes()->mutable_page();
+        *page.mutable_through() = request.after();
+        page.mutable_delay()->set_reason(kv::v1::CHANGES_DELAY_REASON_REGION);
+      }
       is_ready || world.time.WallMillis() >= end_ms ? done(result) : Serve(request, end_ms, done);
     });
   }
@@ -167,6 +173,15 @@ TEST_CASE("a change does not wait for the idle pages of other stores", "[watch]"
   const Timestamp commit = site.Commit({{"z", "2"}});
   CHECK(site.Read(watcher).resolved >= commit);
   CHECK(site.world.time.WallMillis() < commit.millis() + 100);
+}
+
+TEST_CASE("a watch names PD and no region if a store waits for PD", "[watch]") {
+  Site site;
+  Watcher watcher = site.Watch();
+  site.ReadUpTo(watcher, site.Commit({{"m", "1"}}));
+  site.stores_lack_pd = true;
+  for (int i = 0; i < 10; ++i) site.Read(watcher);
+  CHECK_THAT(site.Read(watcher).obstacle, Catch::Matches("store [1-3] waits for PD"));
 }
 
 TEST_CASE("a watch names a region without a leader, and stops reading the others", "[watch]") {
