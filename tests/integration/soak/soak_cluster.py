@@ -136,8 +136,11 @@ class Cluster(NodeCluster):
         regions = self.shown("region", "list").get("regions")
         if not regions or any(store.address not in ids for store in self.stores.values()):
             return False
-        self.regions, self.store_ids = regions, {store: ids[store.address] for store in self.stores.values()}
-        for store, number in self.store_ids.items():
+        self.regions = regions
+        for store in self.stores.values():
+            if (number := ids[store.address]) != self.store_ids.get(store):
+                self.journal.tell(f"  {store.name} has the ID {number}")
+            self.store_ids[store] = number
             store.title = rf"store {number}\b"
         return True
 

@@ -135,11 +135,11 @@ class Data(Workload):
             client.write(record)
 
     def for_all_records(self, action):
-        def visit(client):
-            for record in range(len(client.names)):
-                wait_until(lambda: f"{self.name}: {self.error}", lambda: self.attempt(action, client, record))
+        def visit(client, record):
+            wait_until(lambda: f"{self.name}: {self.error}", lambda: self.attempt(action, client, record))
         with concurrent.futures.ThreadPoolExecutor(CLIENTS) as threads:
-            list(threads.map(visit, self.clients))
+            for record in range(len(self.clients[0].names)):  # One at a time, so that Ctrl-C need not wait for all.
+                list(threads.map(visit, self.clients, itertools.repeat(record)))
 
 
 def checksums(reader, timestamp):

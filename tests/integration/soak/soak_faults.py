@@ -117,7 +117,8 @@ def forget(cluster, store_id):
 def join_and_leave(cluster, rng):
     old, new = rng.choice(cluster.restartable("store")), cluster.spare
     cluster.stores[int(new.number)] = new
-    new.start()
+    if not new.runs():  # It still does if the last attempt has failed.
+        new.start()
     cluster.wait_until(f"{new.name} has joined", cluster.survey)
     old_id = cluster.store_ids[old]
     cluster.insist("store", "decommission", old_id, "--no-wait")
