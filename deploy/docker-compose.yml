@@ -98,7 +98,7 @@ services:
   # A gateway must listen on all addresses of its container, and therefore needs --insecure. Only the
   # host itself can reach it, because the port is published on the loopback address. Replies to
   # SENTINEL and CLUSTER name the published ports. For clients in containers of this network, advertise
-  # nokv-redis:6380 and nokv-redis2:6380 instead.
+  # nokv-redis:6380 and nokv-redis2:6380 instead. The sentinels, on ports 26379 and 26380, have no password.
   #
   # For clients of Redis Cluster, set NOKV_GATEWAY_OPTIONS=--cluster-mode in the environment or in
   # .env. It is not the default, because other clients then get only half of the keys from SCAN.
@@ -106,17 +106,19 @@ services:
     <<: *after-build
     command: >
       nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
+      --sentinel-addr 0.0.0.0:26379 --replica-port 6390
       --advertise-addr 127.0.0.1:6380 --metrics-addr 0.0.0.0:9100 ${NOKV_GATEWAY_OPTIONS:-}
     healthcheck: *health
-    ports: ["127.0.0.1:6380:6380", "127.0.0.1:9100:9100"]
+    ports: ["127.0.0.1:6380:6380", "127.0.0.1:26379:26379", "127.0.0.1:6390:6390", "127.0.0.1:9100:9100"]
 
   nokv-redis2:
     <<: *after-build
     command: >
       nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
+      --sentinel-addr 0.0.0.0:26380 --replica-port 6391
       --advertise-addr 127.0.0.1:6381 --metrics-addr 0.0.0.0:9100 ${NOKV_GATEWAY_OPTIONS:-}
     healthcheck: *health
-    ports: ["127.0.0.1:6381:6380", "127.0.0.1:9109:9100"]
+    ports: ["127.0.0.1:6381:6380", "127.0.0.1:26380:26380", "127.0.0.1:6391:6391", "127.0.0.1:9109:9100"]
 
   # Shows the metrics of all daemons, and the alerts, at http://127.0.0.1:9090.
   prometheus:

@@ -141,7 +141,8 @@ gateways_agree() {
   local address
   address=$(named_by 6380) || return
   named=${address#127.0.0.1:}
-  [[ $named == 638[01] && $(named_by 6381) == "$address" ]]
+  [[ $named == 638[01] && $(named_by 6381) == "$address" ]] &&
+    [[ $(named_by 26379) == "$address" && $(named_by 26380) == "$address" ]]
 }
 
 names_itself() { [[ $(named_by "$1") == "127.0.0.1:$1" ]]; }

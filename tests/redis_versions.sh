@@ -33,3 +33,7 @@ export NOKV_TEST_REDIS_SERVERS
 echo "servers: $NOKV_TEST_REDIS_SERVERS"
 ctest --preset release -j "$(nproc)" --no-tests=error -R '^redis_(restore|save|import|follow|hosted|shards)_test$'
 tests/integration/run redis_newer_differential build/release/bin
+IFS=: read -ra servers <<<"$NOKV_TEST_REDIS_SERVERS"
+for server in "${servers[@]}"; do
+  tests/integration/run redis_acl_lines_test build/release/bin "$server"
+done

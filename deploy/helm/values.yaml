@@ -55,6 +55,10 @@ gateway:
   # A secret with tls.crt and tls.key, such as from a public CA. Redis clients get this certificate
   # instead of that in tls.secret.
   tlsSecret: ""
+  # Adds the service NAME-sentinel, with port 26379, for clients of Redis Sentinel. The master is `nokv`.
+  sentinel: false
+  # A secret with the key `password` for that port. Without it, all pods can ask for the master.
+  sentinelPasswordSecret: ""
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 1Gi}

@@ -31,6 +31,7 @@ VARIANTS = {
     "everything": [*SECURE, *BACKUPS, *OPERATOR, *OTHER_CAS, *VARIABLES,
                    "--set=backup.toolbox=true,spread.zones=required,pd.replicas=5,store.replicas=7",
                    "--set=gateway.serviceType=LoadBalancer,gateway.serviceAnnotations.a=b",
+                   "--set=gateway.sentinel=true,gateway.sentinelPasswordSecret=sentinel",
                    "--set=image.pullSecrets={registry},pd.imageTag=new,store.storageClass=fast",
                    "--set=store.nodeSelector.disk=ssd,store.tolerations[0].operator=Exists",
                    "--set=store.extraArgs={--lease-reads},pd.podAnnotations.a=b"],

@@ -36,6 +36,7 @@ MISTAKES = [
     ("gateway.serviceType=LoadBalancer", "would let everybody in"),
     ("monitoring.alerts=alerts.yml", "--set-file"),
     ("gateway.tlsSecret=p", "set tls.secret"),
+    ("gateway.sentinelPasswordSecret=p", "set gateway.sentinel"),
     ("tls.secret=t,tls.caSecret=a,tls.caConfigMap=b", "remove one of them"),
     ("tls.secret=t,tls.caKey=a", "set tls.caSecret"),
     ("backup.deadlineSeconds=0", "deadlineSeconds"),
@@ -118,6 +119,16 @@ class ValuesTest(unittest.TestCase):
                  for name, pod, container in containers(render(*VARIANTS["everything"]))
                  for flag in container.get("args", []) if flag.startswith("--redis-tls-")]
         self.assertEqual(found, [("nokv-gateway", "public")] * 2)
+
+    def test_the_sentinel_port_gets_its_password_and_no_load_balancer(self):
+        objects = render(*VARIANTS["everything"])
+        found = [volume_at(flag.split("=")[1], pod, container)["secret"]["secretName"]
+                 for _, pod, container in containers(objects)
+                 for flag in container.get("args", []) if flag.startswith("--sentinel-pass-file")]
+        self.assertEqual(found, ["sentinel"])
+        self.assertEqual(objects["Service", "nokv-sentinel"]["spec"], {
+            "selector": objects["Service", "nokv-gateway"]["spec"]["selector"],
+            "ports": [{"name": "sentinel", "port": 26379, "targetPort": "sentinel"}]})
 
     def test_each_job_has_a_deadline(self):
         jobs = [spec for kind, _, spec in workloads(render(*VARIANTS["everything"])) if "Job" in kind]

@@ -63,3 +63,6 @@ stops after the first one, and an upgrade may be the repair.
 {{- end }}
 {{- end }}
 {{- end }}
+{{- if and .Values.gateway.sentinelPasswordSecret (not .Values.gateway.sentinel) }}
+{{- fail "gateway.sentinelPasswordSecret is for the sentinel port: set gateway.sentinel" }}
+{{- end }}

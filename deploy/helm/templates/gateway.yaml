@@ -34,6 +34,13 @@ spec:
             - --redis-tls-cert=/etc/nokv/redis-tls/tls.crt
             - --redis-tls-key=/etc/nokv/redis-tls/tls.key
             {{- end }}
+            {{- if .Values.gateway.sentinel }}
+            - --sentinel-addr=0.0.0.0:26379
+            - --replica-port=6390
+            {{- end }}
+            {{- if .Values.gateway.sentinelPasswordSecret }}
+            - --sentinel-pass-file=/etc/nokv/sentinel/password
+            {{- end }}
             {{- with .Values.expectClusterId }}
             - --expect-cluster-id={{ . }}
             {{- end }}
@@ -48,6 +55,10 @@ spec:
           ports:
             - {name: redis, containerPort: 6380}
             - {name: http, containerPort: 9100}
+            {{- if .Values.gateway.sentinel }}
+            - {name: sentinel, containerPort: 26379}
+            - {name: replica, containerPort: 6390}
+            {{- end }}
           volumeMounts:
             {{- /* SAVE writes its file there. */}}
             - {name: scratch, mountPath: /var/lib/nokv}
@@ -56,6 +67,9 @@ spec:
             {{- end }}
             {{- if .Values.gateway.tlsSecret }}
             - {name: redis-tls, mountPath: /etc/nokv/redis-tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.gateway.sentinelPasswordSecret }}
+            - {name: sentinel, mountPath: /etc/nokv/sentinel, readOnly: true}
             {{- end }}
             {{- include "nokv.tlsMount" . | nindent 12 }}
           {{- include "nokv.container" $gateway | nindent 10 }}
@@ -68,6 +82,10 @@ spec:
         {{- end }}
         {{- with .Values.gateway.tlsSecret }}
         - name: redis-tls
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.gateway.sentinelPasswordSecret }}
+        - name: sentinel
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
         {{- end }}
         {{- include "nokv.tlsVolume" . | nindent 8 }}

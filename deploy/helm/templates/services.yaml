@@ -45,3 +45,16 @@ spec:
     {{- include "nokv.labels" (list . "gateway") | nindent 4 }}
   ports:
     - {name: redis, port: 6380, targetPort: redis}
+{{- if .Values.gateway.sentinel }}
+---
+# Sentinels name the addresses of pods, so this service is only for clients inside Kubernetes.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "nokv.metadata" (list . "sentinel") | nindent 2 }}
+spec:
+  selector:
+    {{- include "nokv.labels" (list . "gateway") | nindent 4 }}
+  ports:
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+{{- end }}

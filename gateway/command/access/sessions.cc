@@ -80,7 +80,10 @@ std::optional<Proof> ProofWithoutHash(const Call& call, const users::Account* ac
                                       std::string_view password) {
   const Host& host = call.host;
   if (account == nullptr) return std::nullopt;
-  if (IsSentinelPassword(host, call.session, account->user.name, password)) {
+  // As in Redis, an open sentinel accepts any password from a client that names its default user.
+  const bool accepts_any = call.session.is_at_sentinel() && host.config.sentinel_password.empty() &&
+                           account->user.name == acl::kDefaultUser && call.arguments.size() > 2;
+  if (accepts_any || IsSentinelPassword(host, call.session, account->user.name, password)) {
     return Proof::kSentinelAccess;
   }
   if (!account->user.is_enabled) return std::nullopt;

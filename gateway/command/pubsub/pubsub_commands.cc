@@ -11,6 +11,8 @@
 namespace nokv::command {
 namespace {
 
+constexpr size_t kAtSentinelMax = 100;  // Subscriptions of a client. The port may be open to all.
+
 Subscriptions& SubscriptionsOf(Host& host, const Session& session) {
   return session.is_at_sentinel() ? host.messages.sentinel_subscriptions
                                   : host.messages.subscriptions;
@@ -41,12 +43,14 @@ void NoteChange(Call& call, Topic kind, std::string_view name, bool is_added) {
 absl::Status Subscribe(Call& call, Topic kind, std::string_view word) {
   Subscriptions& subscriptions = SubscriptionsOf(call.host, call.session);
   const uint64_t client = call.session.id;
+  const size_t count_max =
+      call.session.is_at_sentinel() ? kAtSentinelMax : Subscriptions::kPerClientMax;
   for (const std::string_view name : call.arguments.subspan(1)) {
     if (subscriptions.Add(client, kind, name)) {
-      if (subscriptions.CountOf(client) > Subscriptions::kPerClientMax) {
+      if (subscriptions.CountOf(client) > count_max) {
         subscriptions.Remove(client, kind, name);
-        call.reply.Error(fmt::format("ERR NoKV: a connection can have at most {} subscriptions",
-                                     Subscriptions::kPerClientMax));
+        call.reply.Error(
+            fmt::format("ERR NoKV: a connection can have at most {} subscriptions", count_max));
         continue;
       }
       NoteChange(call, kind, name, true);

@@ -116,6 +116,23 @@ class Embedded(Case):
     def test_replies_are_those_of_redis(self):
         self.compare_with_redis(self.start_plain()[1], 300)
 
+    def test_an_acl_file_is_imported_as_a_whole(self):
+        client = self.connect(secured_cluster.Caller(), self.start_plain()[1])
+        file = pathlib.Path(self.scratch, "users.acl")
+
+        def run(text, *flags):
+            file.write_text(text)
+            return processes.run_nokv(cluster_case.PROGRAMS, "user", "import", str(file), "--timeout", "30s",
+                                      "--workdir", redis_server.workdir(self.scratch), *flags)
+        shop = "user shop on sanitize-payload >pw ~* resetchannels db=1 +@all -@json -delifeq\n"
+        self.assertIn("line 2", run(shop + "user b on +@all -flushal").stderr)
+        self.assertEqual(processes.output_of(run(shop)).strip(), "imported 1 user")
+        self.assertIn("exists already", run(shop).stderr)
+        processes.output_of(run(shop + "user default on nopass +@all", "--update"))
+        self.wait_for("the default user has lost its keys", lambda: b"-NOPERM" in client.ask("GET", "k"))
+        self.assertEqual([client.ask(*line.split())[:3] for line in ("AUTH shop pw", "GET k", "SELECT 1", "GET k")],
+                         [b"+OK", b"-NO", b"+OK", b"$-1"])
+
     def test_users_survive_a_kill_and_passwords_appear_nowhere(self):
         plain = secured_cluster.Caller()
         gateway, port = self.start_plain()
