@@ -160,7 +160,7 @@ void Receiver::BeginScan() {
     return absl::OkStatus();
   };
   scan_.emplace(ScanCopy::Parts{.link = *link_,
-                                .name = name_,
+                                .source = options_.source,
                                 .clock = options_.clock,
                                 .progress = progress_,
                                 .files = options_.files,

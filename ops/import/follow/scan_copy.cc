@@ -88,11 +88,14 @@ absl::Status ScanCopy::SelectNextDatabase() {
   if (!absl::IsFailedPrecondition(refusal)) return refusal;
   if (!guesses_databases_) {
     NoteMissing(fmt::format("database {}, because the source refuses SELECT", database_));
-  } else if (line.find("out of range") == std::string::npos &&
-             line.find("cluster mode") == std::string::npos) {
+  } else if (line.find("cluster mode") != std::string::npos) {
+    if (parts_.source.shard_name.empty()) {
+      NoteMissing("the other masters of a Redis Cluster, because the source refuses CLUSTER NODES");
+    }
+  } else if (line.find("out of range") == std::string::npos) {
     parts_.progress.Say(
         fmt::format("WARNING: {} refuses INFO and SELECT, so databases above {} are not copied",
-                    parts_.name, database_ - 1));
+                    parts_.source.Name(), database_ - 1));
   }
   return absl::OkStatus();
 }
@@ -177,7 +180,7 @@ absl::StatusOr<uint64_t> ScanCopy::TakeDump(std::string_view key,
     return DataLossError(
         "{} has sent a dump of the key \"{}\" that is damaged, or not in Redis's format\nimport "
         "its RDB file with --rdb",
-        parts_.name, Printable(key));
+        parts_.source.Name(), Printable(key));
   };
   ASSIGN_OR_RETURN(const int64_t size, TakeNumber('$', "DUMP"));
   if (size < 0) return 0;
@@ -219,8 +222,9 @@ absl::Status ScanCopy::EndFile() {
   if (const auto libraries = dump ? command::ContentOfDump(*dump) : std::nullopt) {
     output_.AddBytes(libraries->bytes);
   } else if (version_.value_or(command::kRdbVersion) >= command::kRdbVersion) {
-    parts_.progress.Say(fmt::format(
-        "WARNING: {} refuses FUNCTION DUMP; if you use functions, load them again", parts_.name));
+    parts_.progress.Say(
+        fmt::format("WARNING: {} refuses FUNCTION DUMP; if you use functions, load them again",
+                    parts_.source.Name()));
   }
   output_.AddOpcode(RdbOpcode::kEndOfFile);
   output_.AddNumber(0);  // No checksum: each dump had its own.
@@ -254,14 +258,14 @@ absl::Status ScanCopy::Refusal(std::string_view command, std::string_view line) 
   if (line.starts_with("-MOVED") || line.starts_with("-ASK")) {
     return DataLossError(
         "{} has passed keys to another node during the scan: {}\nimport again when no slots move",
-        parts_.name, Printable(line.substr(1)));
+        parts_.source.Name(), Printable(line.substr(1)));
   }
   absl::Status refusal = parts_.link.Refusal(command, line);
   if (!absl::IsFailedPrecondition(refusal)) return refusal;
   return FailedPreconditionError(
       "{} has refused {}: {}\nuse a user with the permissions +info +replconf +psync, or with ~* "
       "+scan +dump +pttl +select; or import the server's RDB file with --rdb",
-      parts_.name, command, Printable(line.substr(1)));
+      parts_.source.Name(), command, Printable(line.substr(1)));
 }
 
 void ScanCopy::NoteMissing(std::string_view what) { output_.AddProperty(kMissingProperty, what); }

@@ -1,7 +1,8 @@
 // Makes an RDB file of a server that accepts no replicas, with SCAN and DUMP.
 //
 // The file is no snapshot. It has each key that existed during the whole scan, once, as it was when
-// it was read. Values pass through in pieces, and the names of the copied keys are kept on disk.
+// it was read, with its expiry of a moment before. Values pass through in pieces, and the names of
+// the copied keys are kept on disk.
 //
 // Thread-safety: none. After an error, begin a new file: another server may have taken over, and
 // the cursor means nothing to it.
@@ -26,7 +27,7 @@ class ScanCopy {
  public:
   struct Parts {
     SourceLink& link;
-    std::string name;  // The server's name in messages.
+    const Source& source;
     Clock& clock;
     Progress& progress;
     vfs::FileSystem& files;

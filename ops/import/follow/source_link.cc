@@ -33,8 +33,9 @@ SourceInfo ParseInfo(std::string_view info) {
 }
 
 bool IsPassingRefusal(std::string_view line) {
-  for (const std::string_view start : {"-LOADING", "-BUSY", "-NOMASTERLINK", "-MASTERDOWN",
-                                       "-ERR max number of clients", "-ERR BGSAVE failed"}) {
+  for (const std::string_view start :
+       {"-LOADING", "-BUSY", "-NOMASTERLINK", "-MASTERDOWN", "-CLUSTERDOWN", "-TRYAGAIN",
+        "-ERR max number of clients", "-ERR BGSAVE failed"}) {
     if (line.starts_with(start)) return true;
   }
   return false;
