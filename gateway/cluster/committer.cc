@@ -3,6 +3,7 @@
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/cluster/collection_sweep.h"
+#include "gateway/cluster/due_hash_search.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/stored_object.h"
 #include "percolator/client/cause.h"
@@ -235,11 +236,16 @@ void Committer::AddDueHash(const Entry& entry, std::vector<Mutation>& to) const 
   }
   if (first_ms == 0) return;
   // If the old version expires before this commit, the search takes its record for a stale one.
+  // If the new one does, only its record tells of it.
   const uint64_t soon_ms = context_.client.DriverMillis(absl::InfiniteDuration()).value_or(0) +
                            Nanos(CollectionSweep::kPatience) / 1'000'000;
-  const bool may_revive = before.expiry_ms != 0 && before.expiry_ms < soon_ms &&
-                          before.expiry_ms != entry.object->expiry_ms;
-  if (moves || may_revive) to.push_back({.key = backend::DueHashKey(first_ms, entry.key)});
+  const backend::Object& after = *entry.object;
+  const auto ends_soon = [soon_ms](const backend::Object& hash) {
+    return hash.expiry_ms != 0 && hash.expiry_ms < soon_ms;
+  };
+  if (moves || (before.expiry_ms != after.expiry_ms && (ends_soon(before) || ends_soon(after)))) {
+    to.push_back(DueHashRecord(entry.key, after));
+  }
 }
 
 // Only a write that depends on a read, or meets a long turn, can conflict.

@@ -1,5 +1,6 @@
 #include "gateway/cluster/due_hash_search.h"
 
+#include "engine/base/codec.h"
 #include "gateway/cluster/context.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/stored_object.h"
@@ -18,7 +19,25 @@ constexpr uint32_t kDueHashesPerPage = 256;
 constexpr uint64_t kPassOverlapMs = 3000;
 constexpr uint64_t kFullPassPeriodMs = 60'000;
 
+// Returns the fields of a hash that had ended before its record was committed, or else 0.
+uint64_t FieldsEndedBeforeCommit(const client::Value& record) {
+  Decoder decoder(record.bytes);
+  uint64_t expiry_ms = 0;
+  uint64_t fields = 0;
+  const bool ends = decoder.Varint(&expiry_ms) && decoder.Varint(&fields);
+  return ends && expiry_ms < record.commit.millis() ? fields : 0;
+}
+
 }  // namespace
+
+client::Mutation DueHashRecord(std::string_view object_key, const backend::Object& hash) {
+  client::Mutation record{.key = backend::DueHashKey(hash.fields.first_ms, object_key)};
+  if (hash.ends_with_fields()) {
+    PutVarint(record.value, hash.expiry_ms);
+    PutVarint(record.value, hash.fields.count);
+  }
+  return record;
+}
 
 absl::StatusOr<DueHashPage> DueHashSearch::Next() {
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, waiting_client_.GetTimestamp(kDueHashTimeout));
@@ -35,7 +54,6 @@ absl::StatusOr<DueHashPage> DueHashSearch::Next() {
   const absl::StatusOr<client::ScanPage> records =
       waiting_client_.Scan({.start = next_,
                             .end = backend::DueHashBound(end_ms),
-                            .is_keys_only = true,
                             .at = now,
                             .rows_max = kDueHashesPerPage,
                             .timeout = kDueHashTimeout,
@@ -61,6 +79,7 @@ absl::StatusOr<DueHashPage> DueHashSearch::Examine(const std::vector<client::Row
     std::optional<backend::DecodedKey> key = backend::DecodeObjectKey(object_key);
     if (key) page.hashes.push_back({*std::move(key), ended_fields});
   };
+  std::vector<uint64_t> ended;  // The fields, for each of `reads`.
   client::CommitRequest removal{.start = now, .timeout = kDueHashTimeout, .is_only_call = true};
   for (size_t i = 0; i < records.size(); ++i) {
     const backend::DecodedExpiry due = backend::DecodeDueHashKey(records[i].key);
@@ -71,10 +90,11 @@ absl::StatusOr<DueHashPage> DueHashSearch::Examine(const std::vector<client::Row
       continue;
     }
     removal.mutations.push_back({.kind = client::Mutation::Kind::kDelete, .key = records[i].key});
-    // A slow commit has stored the hash after its first expiry.
+    // A slow commit may have stored the hash after its first expiry.
     const mvcc::Timestamp then =
         std::max(mvcc::Timestamp::FromParts(due.expiry_ms, 0), records[i].value.commit);
     reads.push_back({.key = due.object_key, .at = then});
+    ended.push_back(FieldsEndedBeforeCommit(records[i].value));
   }
   if (reads.empty()) return page;
   ASSIGN_OR_RETURN(const client::CommitOutcome outcome, waiting_client_.Commit(std::move(removal)));
@@ -83,8 +103,9 @@ absl::StatusOr<DueHashPage> DueHashSearch::Examine(const std::vector<client::Row
   for (size_t i = 0; i < reads.size(); ++i) {
     const std::optional<backend::Object>& hash = earlier[i];
     if (hash && hash->ends_with_fields() && hash->expiry_ms < now.millis()) {
-      report(reads[i].key, hash->fields.count);
+      ended[i] = hash->fields.count;
     }
+    if (ended[i] > 0) report(reads[i].key, ended[i]);
   }
   return page;
 }

@@ -23,6 +23,10 @@
 
 namespace nokv::cluster {
 
+// Returns the write of a hash's record. If the hash ends with its fields, the value has its expiry
+// and their number as varints. No read finds these if the hash expires before its commit.
+client::Mutation DueHashRecord(std::string_view object_key, const backend::Object& hash);
+
 struct DueHashPage {
   struct Hash {
     backend::DecodedKey key;

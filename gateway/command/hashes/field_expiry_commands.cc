@@ -50,7 +50,8 @@ bool MeetsCondition(const FieldOptions& options, uint64_t current_ms) {
   return options.condition != "lt" || current_ms == 0 || options.expiry_ms < current_ms;
 }
 
-// Replies with the values, and passes the fields that exist to `edit`.
+// Replies with the values, and passes the fields that exist to `edit`. If the reply is too long,
+// the command fails, and the backend drops its changes.
 absl::Status AnswerAndEdit(Call& call, Hash& hash, const FieldOptions& options,
                            absl::FunctionRef<bool(FieldEdit&)> edit) {
   std::vector<FieldRead> fields = NamedFields(options);

@@ -71,7 +71,7 @@ class Fields(cluster_case.Case):
         client.hset("small", mapping={"a": 1, "b": 2})
         self.assertEqual(next(messages), b"hset")
         for field, wanted in (("a", [b"hexpire", b"hexpired"]), ("b", [b"hexpire", b"hexpired", b"del"])):
-            client.execute_command("HPEXPIRE", "small", 500, "FIELDS", 1, field)
+            client.execute_command("HPEXPIRE", "small", 1, "FIELDS", 1, field)
             self.assertEqual([next(messages) for _ in wanted], wanted)
         self.assertEqual((client.dbsize(), client.info()["expired_subkeys"], client.info()["expired_keys"]), (0, 2, 0))
         client.config_set("notify-keyspace-events", "")
