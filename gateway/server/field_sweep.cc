@@ -13,10 +13,11 @@ constexpr uint64_t kFieldSweepRetryMs = 1000;
 constexpr size_t kSweptHashesMax = 256;
 
 // Clients wait during a step, so it removes few fields. But the number grows with the time that
-// they have had since the last step. Then the sweep keeps up with any load.
-constexpr uint64_t kSweptFieldsMin = 2000;
+// they have had since the last step. So under load it gets about half of the time.
+constexpr uint64_t kSweptFieldsMin = kSweptHashesMax;
 constexpr uint64_t kSweptFieldsMax = 50'000;
-constexpr uint64_t kSweptFieldsPerMilli = 500;
+constexpr uint64_t kSweptFieldsPerMilli = 200;
+constexpr uint64_t kSweptFieldsOnCluster = 2000;  // Only writers of the same hash wait there.
 
 }  // namespace
 
@@ -29,9 +30,10 @@ void FieldSweep::Advance(uint64_t now_ms) {
     removals_.push_back({.key = std::move(waiting_.extract(waiting_.begin()).value())});
   }
   if (removals_.empty()) return;
-  const uint64_t passed_ms = was_behind && !backend_.may_overlap() ? host_.now_ms() - ended_ms_ : 0;
-  fields_max_ = std::clamp(passed_ms * kSweptFieldsPerMilli, kSweptFieldsMin, kSweptFieldsMax) /
-                removals_.size();
+  const uint64_t passed_ms = was_behind ? host_.now_ms() - ended_ms_ : 0;
+  const uint64_t earned =
+      std::clamp(passed_ms * kSweptFieldsPerMilli, kSweptFieldsMin, kSweptFieldsMax);
+  fields_max_ = (backend_.may_overlap() ? kSweptFieldsOnCluster : earned) / removals_.size();
   is_open_ = true;
   backend_.Execute(*this, [this] { Finish(); });
 }
