@@ -12,7 +12,8 @@ namespace {
 constexpr uint64_t kRedisFieldExpiryMsMax = (uint64_t{1} << 46) - 1;
 
 std::nullopt_t RefuseFields(Call& call, std::string_view why) {
-  call.reply.Error(fmt::format("ERR {}", why));
+  // Redis cuts a quoted word at a zero byte.
+  call.reply.Error(fmt::format("ERR {}", why.substr(0, why.find('\0'))));
   return std::nullopt;
 }
 
