@@ -255,7 +255,8 @@ absl::StatusOr<uint64_t> EmbeddedBackend::Evict(std::span<const DecodedKey> keys
   }
   RETURN_IF_ERROR(Commit());
   for (const DecodedKey* const key : evicted) running_->NoteEvicted(key->database, key->key);
-  expired_keys_.fetch_add(keys.size() - evicted.size(), std::memory_order_relaxed);
+  const size_t expired = keys.size() - evicted.size() - changes_.ended_hashes().size();
+  expired_keys_.fetch_add(expired, std::memory_order_relaxed);
   return evicted.size();
 }
 

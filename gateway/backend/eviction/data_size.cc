@@ -45,8 +45,10 @@ std::vector<RowSize> ReadRowSizes(DB& db, std::span<const std::string_view> keys
       if (size.is_unreadable || !row.is_found) continue;
       size = {.bytes = RowBytes(row.key, row.value), .expiry_ms = row.expiry_ms};
       Object object;
-      size.is_volatile = row.expiry_ms != 0 && DecodeObject(row.value, &object).ok() &&
-                         object.key_expiry_ms() != 0;
+      if (row.expiry_ms == 0 || !DecodeObject(row.value, &object).ok()) continue;
+      size.is_volatile = object.key_expiry_ms() != 0;
+      object.fields = {};  // So that HasRecords() is true only for a collection.
+      size.expiry_ms = EngineExpiryOf(object);
     }
   }
   return sizes;
