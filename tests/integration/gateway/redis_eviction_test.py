@@ -52,6 +52,11 @@ def disk_bytes(directory):
     return total
 
 
+def heap_bytes(process):
+    status = pathlib.Path(f"/proc/{process.pid}/status").read_text(encoding="ascii")
+    return int(status.split("RssAnon:")[1].split()[0]) << 10
+
+
 def used_bytes(client):
     def when_settled():
         info = client.info("memory")
@@ -101,7 +106,7 @@ class Embedded(cluster_case.Case):
             client.mset(values)
             write_pages(client, part, LIMIT_BYTES)
             print(f"written {(part + 1) * LIMIT_BYTES // MIB} MiB, disk {disk_bytes(self.directory) // MIB} MiB, "
-                  f"memory {client.info()['used_memory_rss'] // MIB} MiB", flush=True)
+                  f"heap {heap_bytes(self.server.process) // MIB} MiB", flush=True)
             self.assertLess(client.info()["used_memory"], 1.1 * LIMIT_BYTES)
             wait_until("the disk space is free", lambda: disk_bytes(self.directory) < 2 * LIMIT_BYTES + LOG_BYTES)
         used = used_bytes(client)
