@@ -72,6 +72,23 @@ TEST_CASE("once the primary is committed, readers see all keys, whoever is dead"
   REQUIRE(f.Get("n7") == "v");
 }
 
+TEST_CASE("a read waits while a full disk keeps it from settling a lock", "[client][txn]") {
+  const auto refused = GENERATE(kv::v1::Command::kCheckTxnStatus, kv::v1::Command::kResolveLock);
+  Wide f;
+  f.DieAt([](const kv::v1::Command& command) { return command.has_resolve_lock(); });
+  int attempts = 0;
+  f.world.refuse = [&](uint64_t, const kv::v1::Command& command) {
+    errors::v1::RegionError error;
+    error.mutable_disk_full();
+    const bool is_full = command.request_case() == refused && ++attempts <= 3;
+    return is_full ? std::optional(error) : std::nullopt;
+  };
+  SECTION("a get") { REQUIRE(f.Get("m") == "2"); }
+  SECTION("a batch") { REQUIRE(f.All(f.Now()) == "123"); }
+  SECTION("a scan") { REQUIRE(f.blocking.Scan({.at = f.Now()}).value().rows.size() == 3); }
+  REQUIRE(attempts > 3);
+}
+
 TEST_CASE("a lock with another transaction's start and hash decides nothing about it",
           "[client][txn]") {
   Wide f;

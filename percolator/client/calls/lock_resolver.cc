@@ -39,6 +39,10 @@ void LockResolver::Pass(const errors::v1::KeyError& error, ReadPoint& read, uint
                          });
     return;
   }
+  // A store without any space can't push or remove a lock. The read waits for another leader.
+  next = [resume = std::move(next)](const absl::StatusOr<Wait>& wait) {
+    CauseOf(wait.status()) == Cause::kDiskFull ? resume(Wait::kLocked) : resume(wait);
+  };
   const MetLock lock(error);
   if (lock.is_hidden) return PassThroughStore(lock, read, deadline_nanos, std::move(next));
   statuses_.Ask(lock, read.at, deadline_nanos,
