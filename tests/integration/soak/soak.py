@@ -243,7 +243,7 @@ def parse_options():
     add("--duration", dest="seconds", metavar="TIME", type=duration, default="2h",
         help="the run goes on after this time until each fault has occurred (2h)")
     add("--seed", type=int, default=random.randrange(10 ** 6), help="repeats the faults, though not their timing")
-    add("--data-mib", type=int, default=1536, help="size of the data without its replicas (1536)")
+    add("--data-mib", type=int, default=1200, help="size of the data without its replicas (1200)")
     add("--faults", nargs="+", default=["*"], metavar="PATTERN", help="only these, such as 'store/disk-*'")
     add("--light", action="store_true", help="a third of the load, and never unpaced")
     for flag, default, text in [

@@ -18,7 +18,7 @@ from harness.daemons import wait_until
 from harness.secured_cluster import SecuredCluster
 from soak_journal import WrongAnswer
 from soak_rules import Versions
-from soak_workloads import CALL_MS, Workload
+from soak_workloads import CALL_MS, DISK_FULL, Workload
 
 SIZES = [100] * 8 + [1000] * 4 + [4000, 8000, 16_000, 32_000]
 TEXT = random.Random(0).randbytes(8 << 20).hex().encode()
@@ -74,8 +74,10 @@ class RedisRecords:
         with contextlib.ExitStack() as after_failure:
             after_failure.callback(connection.close)
             reply = connection.ask(*words)
+            if reply.startswith((b"-TRYAGAIN ", b"-UNKNOWN ")) or (DISK_FULL.match(reply) and "GET" not in words[0]):
+                raise ConnectionError(reply)
             if reply.startswith(b"-"):
-                raise (ConnectionError if reply.startswith((b"-TRYAGAIN ", b"-UNKNOWN ")) else WrongAnswer)(reply)
+                raise WrongAnswer(f"{words[0]}: {reply}")
             after_failure.pop_all()
         self.connection = connection
         return reply

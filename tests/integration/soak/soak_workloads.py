@@ -6,6 +6,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 import threading
@@ -21,6 +22,7 @@ from soak_journal import WrongAnswer
 CALL_MS = 10_000
 CHECK_SECONDS = 60
 PASSING_ERRORS = ("UNAVAILABLE", "OUTCOME_UNKNOWN", "CONFLICT", "SNAPSHOT_TOO_OLD", "REFUSED")
+DISK_FULL = re.compile(rb"-OOM NoKV: .*disk")  # Writes get it until a full store has handed over.
 LISTS = [f"list/{letter}" for letter in "abcdef"]
 
 
@@ -110,6 +112,9 @@ class RegisterClient(cluster_history_clients.PipelineClient):
         self.connection = self.connection or self.cluster.redis(self.random.choice(self.gateways))
         return True
 
+    def outcome(self, name, reply):
+        return "fail" if name != "GET" and DISK_FULL.match(reply) else super().outcome(name, reply)
+
 
 class Registers(Workload):
     """Pipelines, scripts and MULTI blocks at both gateways must be linearizable."""
@@ -126,7 +131,7 @@ class Registers(Workload):
     def step(self, client):
         if not client.do_all([client.choose() for _ in range(client.random.randint(1, 3))]):
             client.disconnect()
-            raise ConnectionError("TRYAGAIN, UNKNOWN or no answer")
+            raise ConnectionError("an error, or no answer")
 
     def check(self):
         with self.files:
