@@ -10,7 +10,7 @@ import os
 import subprocess
 
 from harness import cluster_case
-from harness.follow_case import PATIENCE, SEED, Case, redis, redis_data
+from harness.follow_case import PATIENCE, SEED, Case, redis, redis_data, wait_until
 
 HOSTED = [word for name in ("PSYNC", "SYNC", "REPLCONF", "CONFIG", "MIGRATE")
           for word in ("--rename-command", name, "")]
@@ -120,6 +120,29 @@ class ExpiringFields(Case):
             client.delete("all", "expiring", "large")
             client.execute_command("HPERSIST", "small", "FIELDS", 2, 0, 2)
             self.export(port, b"REDIS0010")
+
+    def test_they_expire_while_the_source_is_followed(self):
+        def write(client, rng):
+            key, field = f"hash:{rng.randrange(5)}", rng.randrange(4)
+            client.execute_command(*rng.choice([
+                ["HSETEX", key, "PX", rng.randrange(1, 9), "FIELDS", 1, field, 1], ["HINCRBY", key, field, 1],
+                ["HSETEX", key, "KEEPTTL", "FIELDS", 1, field, 2], ["HSETNX", key, field, 3],
+                ["HPEXPIRE", key, 5, rng.choice(["NX", "XX", "GT", "LT"]), "FIELDS", 2, field, 0],
+                ["HPERSIST", key, "FIELDS", 2, field, 1], ["HGETEX", key, "PX", 5, "FIELDS", 2, field, 2],
+                ["EVAL", "redis.pcall('RENAME', KEYS[1], KEYS[2])", 2, key, f"kept:{rng.random()}"]]))
+        for program in redis_data.servers():
+            self.start_source(program)
+            if not redis_data.has_field_expiry(self.client):
+                continue
+            flags = self.cluster_flags()
+            with self.writes(write):
+                running = self.follow(*flags)
+                running.wait_for("caught_up")
+                wait_until("many hashes are kept", lambda: self.client.dbsize() > 500)
+            self.client.execute_command("HSETEX", "lasting", "EX", 10 ** 6, "FIELDS", 1, "field", 1)
+            running.finish()
+            self.assert_equals_source(flags)
+            self.export(self.cluster.port, b"REDIS0012")
 
     def test_servers_that_have_them_read_ours(self):
         client, port, expected = self.start_gateway()

@@ -86,6 +86,7 @@ class Case(cluster_case.Case):
         self.wait_for("Redis starts", lambda: processes.ask(port, "PING") == b"+PONG\r\n")
         with redis.Redis(port=port) as client:
             redis_data.fill(client, SEED, keys, large)
+            redis_data.expire_fields(client, SEED)
             client.save()
         return port
 

@@ -33,6 +33,7 @@ class Copies:
                 try:
                     with redis.Redis(port=source.port) as client:
                         redis_data.fill(client, seed, 150, large=large)
+                        redis_data.expire_fields(client, seed)
                     check(source.port, redis_data.content(source.port, counters=True))
                 finally:
                     source.stop()
