@@ -2,7 +2,7 @@
 `redis-cli --cluster backup`.
 
 NOKV_TEST_REDIS_SERVERS names other programs than redis-server. NOKV_TEST_SCALE=long writes more, and
-adds failovers that the cluster decides itself.
+adds a resharding, and failovers that the cluster decides itself.
 
 Usage: run redis_shards_test PROGRAMS [unittest arguments]
 """
@@ -168,6 +168,26 @@ class Shards(Case):
                     self.wait_for_writes(running)
                 running.finish()
                 self.assert_equals_masters()
+
+        def test_a_resharding_is_noticed_in_a_run_and_between_two(self):
+            def reshard(old, new):
+                subprocess.run(["redis-cli", "--cluster", "reshard", f"127.0.0.1:{old.port}", "--cluster-from", old.id,
+                                "--cluster-to", new.id, "--cluster-slots", str(SLOT_OF_B + 1), "--cluster-yes"],
+                               stdout=subprocess.DEVNULL, check=True)
+                wait_until("the replica knows", lambda: self.replica.knows(new, b" 0-") and
+                           self.replica.knows(old, b"connected %d-" % (3301 if old is first else 5461)))
+
+            self.start_shards()
+            first, second, _ = self.masters
+            with self.writes(self.write_somewhere):
+                self.assert_stops(lambda: reshard(first, second))
+            running = self.follow()
+            running.wait_for("caught_up")
+            running.kill()
+            reshard(second, first)
+            self.refused(self.command("--follow"), "have moved", "--start-over")
+            self.follow("--start-over").finish()
+            self.assert_equals_masters()
 
     def assert_stops(self, move):
         self.workdir = self.new_path()
