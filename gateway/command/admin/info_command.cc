@@ -423,7 +423,7 @@ absl::Status Info(Call& call) {
     if (!text.empty()) text += "\r\n";
     RETURN_IF_ERROR(section.add(call, text));
   }
-  call.reply.Verbatim(text);
+  call.session.is_at_sentinel() ? call.reply.Bulk(text) : call.reply.Verbatim(text);
   return absl::OkStatus();
 }
 

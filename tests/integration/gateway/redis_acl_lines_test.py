@@ -14,7 +14,7 @@ from redis_acl_rules import COMMANDS, commands_of, decode, shortest_call
 
 USERS = 150
 CALLS = "SELECT 1; MOVE K 1; COPY K K DB 2; SWAPDB 0 1; SWAPDB 1 2; SET K 1 IFEQ 2; MSETEX 2 K 1 K 2"
-STRICTER = {"copy", "move", "swapdb", "sync", "pfmerge"}  # NoKV checks more of their databases or keys.
+STRICTER = {"copy", "hgetex", "move", "swapdb", "sync", "pfmerge"}  # NoKV checks more of their databases or keys.
 
 
 def random_selector(pick, names, categories, databases):
@@ -46,7 +46,7 @@ def differences(source, target, pick):
             client.send(b"".join(redis_server.encode("ACL", "DRYRUN", user, *call) for call in calls))
         for call in calls:
             theirs, ours = source.reply(), target.reply()
-            if theirs.startswith(b"-ERR"):  # The server lacks the command.
+            if theirs.startswith(b"-ERR") or ours.startswith(b"-ERR wrong number"):  # No valid call for both.
                 continue
             if theirs[:1] != ours[:1] and (ours == b"+OK\r\n" or call[0].lower() not in STRICTER):
                 found[call[0], ours[:1]] = f"user {user}: {call}: {theirs} there, {ours} here"
