@@ -25,6 +25,11 @@ class WithoutStreams(Source):
 
 
 class ScriptsAndUsers(Source):
+    """There are no blocks: one that runs again sees the scripts of its first run."""
+
+    def command(self):
+        return self.pick([self.data_command, self.data_command, self.other_command])()
+
     def data_command(self):
         text = "return redis.call('INCRBY', 'sum', %d)" % self.random.randrange(8)
         sha = hashlib.sha1(text.encode()).hexdigest()
