@@ -57,17 +57,6 @@ Next NextOf(const StoredRecords& stored, const ChangesInOrder& changed, bool is_
   return (order < 0) != is_reverse ? Next::kStored : Next::kChanged;
 }
 
-// Stores refuse a bound that is longer than any key, such as the one just after a longest key. The
-// next possible key means the same.
-std::string BoundOfRecords(const Collection& collection, std::string_view element) {
-  if (RecordKeyFits(element.size())) return RecordKey(collection, element);
-  while (!RecordKeyFits(element.size()) || element.ends_with('\xff')) element.remove_suffix(1);
-  if (element.empty()) return RecordsEnd(collection);
-  std::string bound = RecordKey(collection, element);
-  ++bound.back();
-  return bound;
-}
-
 }  // namespace
 
 void RecordChanges::Clear() {
@@ -158,9 +147,9 @@ const RecordChanges::Map& RecordChanges::Within(std::span<const EncodedRange> ra
 }
 
 EncodedRange::EncodedRange(const RecordRange& range)
-    : start(BoundOfRecords(range.collection, range.start)),
+    : start(RecordKey(range.collection, range.start)),
       end(range.end.empty() ? RecordsEnd(range.collection)
-                            : BoundOfRecords(range.collection, range.end)) {}
+                            : RecordKey(range.collection, range.end)) {}
 
 bool VisitRange(const RecordRange& range, const EncodedRange& bounds,
                 const RecordChanges::Map& changes, StoredRecords& stored,

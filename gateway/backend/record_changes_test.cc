@@ -13,15 +13,6 @@
 namespace nokv::backend {
 namespace {
 
-TEST_CASE("the bounds of a range are never longer than a key", "[backend]") {
-  const Collection collection{.id = 1};
-  const std::string start = "a" + std::string(70'000, '\xff');
-  const std::string end(70'000, '\xff');
-  const EncodedRange bounds(RecordRange{.collection = collection, .start = start, .end = end});
-  CHECK(bounds.start == RecordKey(collection, "b"));
-  CHECK(bounds.end == RecordsEnd(collection));
-}
-
 TEST_CASE("the sorted changes include those that came after the last sorting", "[record_changes]") {
   const Collection collection{.id = 7};
   Random random(5);

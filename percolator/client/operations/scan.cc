@@ -265,10 +265,11 @@ absl::Status CheckScan(const ScanRequest& request) {
         "the limits of a page are {} rows and {} bytes, but both must be above 0", request.rows_max,
         request.bytes_max);
   }
-  const size_t bound_bytes = std::max(request.start.size(), request.end.size());
-  if (bound_bytes > mvcc::kUserKeyBytesMax) {
+  for (const std::string* const bound : {&request.start, &request.end}) {
+    // A reverse scan resumes just after a key, which may be a longest one.
+    if (bound->size() <= mvcc::kUserKeyBytesMax + (bound->ends_with('\0') ? 1 : 0)) continue;
     return InvalidArgumentError("the bound of a scan has {} bytes; keys have at most {}",
-                                bound_bytes, mvcc::kUserKeyBytesMax);
+                                bound->size(), mvcc::kUserKeyBytesMax);
   }
   return absl::OkStatus();
 }

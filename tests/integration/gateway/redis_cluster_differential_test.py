@@ -56,6 +56,7 @@ class Differential(cluster_case.Case):
             redis_comparison.compare_commands(self.cluster, theirs, Source(SEED), COMMANDS))
         self.assertIsNone(redis_comparison.compare_scripts(self.cluster, theirs))
         self.assertIsNone(compare_large_values(self.cluster, theirs, SEED, 400))
+        self.assertIsNone(compare_large_values(self.cluster, theirs, 7, 20))  # A scan resumes at a longest key.
 
         ours = Gateways(self, seed=SEED)
         with redis_comparison.Conversation(ours, theirs) as client:
