@@ -130,6 +130,10 @@ class PageScan::PieceCall final : public RangeCall {
   }
 
   void TakePage(kv::v1::ScanPage& page) {
+    // A reverse scan resumes just after a key, but no bound may be longer than the longest key.
+    if (page.next_key().size() > mvcc::kUserKeyBytesMax) {
+      page.set_next_key(PrefixRange(page.next_key().substr(0, mvcc::kUserKeyBytesMax)).end);
+    }
     absl::StatusOr<std::optional<KeyRange>> unread = LeftAfter(page.next_key());
     if (!unread.ok()) return Fail(unread.status());
     piece_->unread = *std::move(unread);
@@ -265,11 +269,10 @@ absl::Status CheckScan(const ScanRequest& request) {
         "the limits of a page are {} rows and {} bytes, but both must be above 0", request.rows_max,
         request.bytes_max);
   }
-  for (const std::string* const bound : {&request.start, &request.end}) {
-    // A reverse scan resumes just after a key, which may be a longest one.
-    if (bound->size() <= mvcc::kUserKeyBytesMax + (bound->ends_with('\0') ? 1 : 0)) continue;
+  const size_t bound_bytes = std::max(request.start.size(), request.end.size());
+  if (bound_bytes > mvcc::kUserKeyBytesMax) {
     return InvalidArgumentError("the bound of a scan has {} bytes; keys have at most {}",
-                                bound->size(), mvcc::kUserKeyBytesMax);
+                                bound_bytes, mvcc::kUserKeyBytesMax);
   }
   return absl::OkStatus();
 }
