@@ -16,6 +16,7 @@ uint64_t Sweep(backend::Fixture& storage) {
   server::FieldSweep sweep(host, *storage.backend);
   do {
     sweep.Advance(host.now_ms());
+    storage.executor.RunUntilIdle();
   } while (sweep.is_behind());
   return host.statistics.expired_fields.value();
 }
