@@ -50,7 +50,8 @@ absl::StatusOr<FileHeader> ReadFileHeader(RdbInput& input) {
   }
   if (DialectOfVersion(header.version) == header.dialect) return header;
   return UnimplementedError(
-      "the RDB file has version {} of {}, but that number belongs to {}; save it with one of them",
+      "the RDB file has version {} of {}, but that number belongs to {}; save it with one of them, "
+      "or use a newer NoKV",
       header.version, is_valkey ? "Valkey" : "Redis", is_valkey ? "Redis" : "Valkey");
 }
 
