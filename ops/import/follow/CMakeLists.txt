@@ -7,7 +7,7 @@ nokv_library(backup_follow
     cluster_nodes.cc feed.cc scan_copy.cc source_cluster.cc
   DEPS nokv::backup_embedded nokv::backup_import nokv::backup_rows nokv::engine
     nokv::gateway_backend nokv::gateway_command nokv::resp nokv::tls nokv::vfs nokv::socket
-  PRIVATE_DEPS absl::strings)
+  PRIVATE_DEPS nokv::script absl::strings)
 
 nokv_test(backup_follow_test
   SOURCES follower_test.cc scan_copy_test.cc source_cluster_test.cc spool_test.cc

@@ -320,6 +320,15 @@ absl::Status Follower::AwaitShipper(uint64_t offset) {
 }
 
 absl::StatusOr<FollowResult> Follower::Finish() {
+  for (const std::string& name : replica_->DifferingLibraries()) {
+    if (!options_.skips_unsupported) {
+      return FailedPreconditionError(
+          "the masters have not all loaded the same code for the library '{}'\nsend the same "
+          "FUNCTION LOAD REPLACE to each master, or add --skip-unsupported to keep the last code",
+          name);
+    }
+    unsupported_->Add(fmt::format("other masters' code of the library '{}'", name), std::nullopt);
+  }
   FollowResult result{.keys = replica_->keys(), .offset = applied_offset()};
   for (size_t i = 0; i < feeds_.size(); ++i) {
     result.source_was_written |= feeds_[i].IsLate(replica_->last_write_offset(i));

@@ -4,12 +4,14 @@
 //   'p'                       -> 01 is_for_cluster offset database id     the position
 //                              | 02 is_for_cluster shard...               those of a Redis Cluster
 //   'c'                       -> source previous_source                   the cluster's restore
+//   'f'                       -> ("\n" name ":" checksum...)...           loaded libraries
 //   's' database:u64 key      -> what                                     skipped_keys.h
 //   'k' database:u64 what key -> what                                     a key that lacks a part
 //   'u' what                  -> nothing                                  content without a key
 //   'o' number:u64            -> offset (key | "" start end)...           outbox.h
 //
 //   shard = offset database slots_checksum id, always with the length of `id`
+//   checksum = 16 characters for one shard's code: hex digits, '-' if absent, '?' if from its file
 //
 // The position exists only after the whole RDB file is stored. In a key of 'k', `what` has no
 // length before it, because the value tells it.

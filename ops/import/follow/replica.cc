@@ -2,15 +2,28 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "gateway/command/effects/member_words.h"
+#include "gateway/command/scripts/stored_functions.h"
+#include "gateway/rdb/crc64.h"
 #include "gateway/resp/integer.h"
+#include "gateway/script/loaded_functions.h"
 #include "gateway/text/words.h"
 #include "ops/import/rdb/rdb_import.h"
+
+#include <set>
 
 namespace nokv::backup {
 namespace {
 
 constexpr size_t kRunCommands = 1024;
 constexpr size_t kRunBytesMax = 64 << 20;  // For computed values. A MULTI block may exceed it.
+constexpr std::string_view kLoadedLibrariesKey = "f";
+constexpr size_t kCodeChecksumChars = 16;
+
+absl::StatusOr<std::string> VersionOfFunctions(backend::Keyspace& keyspace) {
+  ASSIGN_OR_RETURN(const backend::Object* const version,
+                   keyspace.Find(backend::kSystemDatabase, command::kFunctionVersionKey));
+  return version == nullptr ? std::string() : std::string(version->payload);
+}
 
 Words WordsOf(const CommandRun& run, const CommandRun::Entry& entry) {
   return Words(run.words).subspan(entry.first_word, entry.words);
@@ -38,6 +51,10 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Open(const FollowOptions& opti
   std::unique_ptr<Replica> replica(new Replica(directory, cluster));
   RETURN_IF_ERROR(replica->skipped_.Load());
   RETURN_IF_ERROR(replica->outbox_.Load());
+  ASSIGN_OR_RETURN(
+      const std::optional<std::string> libraries,
+      replica->copy_.db.Get(kLoadedLibrariesKey, {.column_family = replica->copy_.family}));
+  replica->libraries_ = libraries.value_or("");
   ASSIGN_OR_RETURN(replica->backend_,
                    backend::EmbeddedBackend::Create(replica->hooked_, directory.clock(),
                                                     options.database.memory_bytes / 8));
@@ -76,9 +93,13 @@ absl::Status Replica::Write(WriteBatch* batch, const WriteOptions& options) {
   if (copy_.is_for_cluster) outbox_.AddRecord(SumOfOffsets(positions), batch);
   if (!unwritten_) return copy_.db.Write(*batch, options);
   skipped_.AddTo(batch);
+  if (unwritten_libraries_ != libraries_) {
+    batch->Set(kLoadedLibrariesKey, unwritten_libraries_, copy_.family);
+  }
   batch->Set(kPositionKey, EncodePositions(copy_, positions), copy_.family);
   RETURN_IF_ERROR(copy_.db.Write(*batch, options));
   positions_ = positions;
+  libraries_ = unwritten_libraries_;
   unwritten_.reset();
   skipped_.DropChanges();
   return absl::OkStatus();
@@ -110,6 +131,7 @@ absl::Status Replica::Run(size_t, backend::Keyspace& keyspace) {
   RETURN_IF_ERROR(failure_);  // A second run would name unsupported content twice.
   unwritten_.reset();
   skipped_.DropChanges();
+  unwritten_libraries_ = libraries_;
   Positions positions = positions_;
   Position& position = positions[shard_];
   applied_ = 0;
@@ -133,13 +155,50 @@ absl::Status Replica::Run(size_t, backend::Keyspace& keyspace) {
 absl::Status Replica::ApplyCommand(Words words, backend::Keyspace& keyspace, uint64_t* database) {
   if (cluster_ == nullptr) return applier_->Apply(words, keyspace, database);
   RETURN_IF_ERROR(cluster_->CheckCommand(shard_, words));
-  if (words.size() == 3 && command::IsWord(words[0], "function") &&
+  if (words.size() >= 3 && command::IsWord(words[0], "function") &&
       command::IsWord(words[1], "load")) {
-    // Clients load a library at each master, but the copy has it once.
-    const std::string_view replacing[] = {words[0], words[1], "replace", words[2]};
-    return applier_->Apply(replacing, keyspace, database);
+    return LoadLibrary(words.back(), keyspace, database);
   }
   return applier_->Apply(words, keyspace, database);
+}
+
+// Clients load a library at each master in turn, but the copy has it once. So the masters may
+// differ for a while, and only the end of the import needs them to agree.
+absl::Status Replica::LoadLibrary(std::string_view code, backend::Keyspace& keyspace,
+                                  uint64_t* database) {
+  const std::string_view adding[] = {"function", "load", code};
+  const std::string_view replacing[] = {"function", "load", "replace", code};
+  ASSIGN_OR_RETURN(const std::string before, VersionOfFunctions(keyspace));
+  runner_->Use(keyspace, 0);
+  const bool is_new = runner_->Run(Words(adding)).ok();
+  if (!is_new) RETURN_IF_ERROR(applier_->Apply(replacing, keyspace, database));
+  ASSIGN_OR_RETURN(const std::string after, VersionOfFunctions(keyspace));
+  const absl::StatusOr<script::LibraryHeader> header = script::ReadLibraryHeader(code);
+  if (!header.ok()) return absl::OkStatus();  // The applier has reported the library.
+  const std::string label = fmt::format("\n{}:", header->name);
+  std::string& record = unwritten_libraries_;
+  if (record.find(label) == std::string::npos) {
+    if (before == after) return absl::OkStatus();
+    record.append(label).append(positions_.size() * kCodeChecksumChars, is_new ? '-' : '?');
+  }
+  record.replace(record.find(label) + label.size() + shard_ * kCodeChecksumChars,
+                 kCodeChecksumChars, fmt::format("{:016x}", command::Crc64(code, 0)));
+  return absl::OkStatus();
+}
+
+std::vector<std::string> Replica::DifferingLibraries() const {
+  std::vector<std::string> names;
+  for (size_t at = 0; at < libraries_.size();) {
+    const size_t colon = std::min(libraries_.find(':', at), libraries_.size());
+    std::string name = libraries_.substr(at + 1, colon - at - 1);
+    std::set<std::string> codes;
+    for (at = colon + 1; at < libraries_.size() && libraries_[at] != '\n';
+         at += kCodeChecksumChars) {
+      if (libraries_[at] != '-') codes.insert(libraries_.substr(at, kCodeChecksumChars));
+    }
+    if (codes.size() > 1) names.push_back(std::move(name));
+  }
+  return names;
 }
 
 void Replica::RemoveSomeGarbage() {

@@ -47,6 +47,9 @@ class Replica : private backend::CommandBatch {
 
   uint64_t keys() const;
 
+  // Names the libraries of functions whose code may differ between the masters.
+  std::vector<std::string> DifferingLibraries() const;
+
   // From this call on, last_write_offset() is the offset after the last write of a client.
   void WatchWrites() { watches_writes_ = true; }
 
@@ -57,6 +60,7 @@ class Replica : private backend::CommandBatch {
 
   absl::Status ApplyRun();
   absl::Status ApplyCommand(Words words, backend::Keyspace& keyspace, uint64_t* database);
+  absl::Status LoadLibrary(std::string_view code, backend::Keyspace& keyspace, uint64_t* database);
   absl::Status Write(WriteBatch* batch, const WriteOptions& options);
 
   // The backend sees all commands as one. So it can't write them one by one after a failure.
@@ -85,6 +89,9 @@ class Replica : private backend::CommandBatch {
   size_t applied_ = 0;                  // How many commands of `run_` have run.
   std::optional<Positions> unwritten_;  // The positions after them, until they are written.
   absl::Status failure_;
+
+  std::string libraries_;            // The record 'f' of records.h.
+  std::string unwritten_libraries_;  // The same at `unwritten_`.
 
   bool watches_writes_ = false;
   std::vector<uint64_t> last_write_offsets_;

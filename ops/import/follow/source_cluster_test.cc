@@ -124,6 +124,23 @@ TEST_CASE_METHOD(ThreeShards, "moving slots stop the import for good", "[follow]
   CHECK_FALSE(copy.is_open());
 }
 
+TEST_CASE_METHOD(ThreeShards, "masters must end with the same library", "[follow][shards]") {
+  const auto load = [&](const std::string& host, int result) {
+    resp::Writer writer(&Node(host).commands, resp::Protocol::kResp2);
+    writer.Array(4);
+    for (const std::string_view word : {"FUNCTION", "LOAD", "REPLACE"}) writer.Bulk(word);
+    writer.Bulk(fmt::format(
+        "#!lua name=lib\nredis.register_function('f', function() return {} end)", result));
+  };
+  for (const char* host : {"a", "b", "c"}) load(host, 1);
+  for (const char* host : {"a", "b"}) {
+    load(host, 2);
+    CHECK_THAT(ErrorOf(copy.Run()), Catch::Contains("the same code for the library 'lib'"));
+  }
+  load("c", 2);
+  REQUIRE_OK(copy.Run().status());
+}
+
 TEST_CASE("the addresses of nodes are parsed", "[follow][shards]") {
   const auto names = [](std::string_view address) {
     const auto nodes = ParseClusterNodes(
