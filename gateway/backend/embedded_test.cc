@@ -414,7 +414,7 @@ TEST_CASE("the count agrees with the data after any history", "[backend]") {
 
 TEST_CASE("a keyspace of a newer format is refused", "[backend]") {
   Fixture fixture;
-  REQUIRE(fixture.db->Set(FormatKey(), "\x05").ok());
+  REQUIRE(fixture.db->Set(FormatKey(), "\x06").ok());
   CHECK(absl::IsUnimplemented(EmbeddedBackend::Create(*fixture.db, fixture.clock).status()));
 }
 
