@@ -138,10 +138,9 @@ void Server::Begin(std::unique_ptr<OpenBatch> batch) {
   begun->place = open_.insert(open_.end(), std::move(batch));
   open_bytes_ += begun->bytes;
   backend_.Execute(begun->commands, [this, begun] {
-    {
-      MutexLock lock(mutex_);
-      done_.push_back(begun);
-    }
+    // The server may be destroyed as soon as the loop has taken its last batch.
+    MutexLock lock(mutex_);
+    done_.push_back(begun);
     if (std::this_thread::get_id() != loop_thread_) Wake();
   });
 }
