@@ -176,6 +176,8 @@ class Collected(Case):
     def test_history_is_lost_without_a_hold_and_a_store_ends_its_watches(self):
         lost = self.a.begin()
         self.a.write(**{"app/lost": "1"})
+        # The GC limit rises in steps of at least a second, so it can stop that far below a hold.
+        self.cluster.wait_until("a step has passed", lambda: (self.a.begin() - lost) >> 18 > 1000)
         held = next(watch(self.a, b"app", hold="index")).resolved_ts
         at = self.a.write(**{"app/kept": "1"})
         self.cluster.wait_until("the history is collected", lambda: "too old" in self.cluster.run(
