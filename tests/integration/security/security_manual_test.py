@@ -19,10 +19,8 @@ from harness.daemons import free_port
 from tools import manual_test
 
 SCRIPT = "deploy/run_local_cluster.sh"
-# The function `nokv` only replaces the default of --pd-addr.
 PRELUDE = """
 exec 2>&1
-nokv() {{ [[ $1 == certs ]] || set -- "$@" --pd-addr {pds}; command nokv "$@"; }}
 start_cluster() {{
   rm -f started
   {script} >started 2>&1 &
@@ -37,8 +35,9 @@ stop_cluster
 """
 
 
-def as_tested(command, port):
+def as_tested(command, port, pd):
     command = command.replace("6380", str(port)).replace(SCRIPT + " &", "start_cluster")
+    command = command.replace("127.0.0.1:2379", pd)
     if command.startswith("nokv auth enable"):  # PD must have heard from all processes.
         command = f"for i in $(seq 100); do {command} >enabled 2>&1 && break; sleep 0.2; done"
         command += f"; cat enabled; until redis-cli -p {port} --tls --cacert certs/ca.pem PING"
@@ -57,10 +56,10 @@ def run_steps(commands, programs, scratch):
     script = shlex.join([os.path.join(grpc_client.SOURCES, SCRIPT), "--bin", programs, "--config",
                          "topology.json", "--workdir", "data", "--metrics-port", "0",
                          "--redis-addr", f"127.0.0.1:{port}"])
-    lines = [PRELUDE.format(script=script, port=port, pds=",".join(
-        place["addr"] for place in processes.pd_places(topology)))]
+    pd = processes.pd_places(topology)[0]["addr"]
+    lines = [PRELUDE.format(script=script, port=port)]
     for command in commands:
-        lines += [as_tested(command, port), f"echo '{manual_test.MARK}'"]
+        lines += [as_tested(command, port, pd), f"echo '{manual_test.MARK}'"]
     with subprocess.Popen(["bash", "-c", "\n".join(lines)], cwd=scratch, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, text=True, start_new_session=True,
                           env={"PATH": f"{programs}:{os.defpath}"}) as shell:
