@@ -58,6 +58,7 @@ test_packages=(
   clang
   clang-format
   clang-tidy
+  curl
   debootstrap
   e2fsprogs
   flake8

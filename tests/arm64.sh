@@ -10,6 +10,5 @@ make_machine ca-certificates
 
 quietly 'dpkg --add-architecture arm64 && deploy/install_deps.sh arm64'
 quietly 'cmake --preset arm64'
-quietly 'cmake --build --preset arm64 --target engine/all'
-! grep ' warning: ' "$machine/output.log" || fail "our code compiles without warnings"
+compile --preset arm64 --target engine/all
 inside "ctest --test-dir build/arm64/engine -L '^unit\$' -j $(nproc) --output-on-failure --no-tests=error"

@@ -23,6 +23,5 @@ done
 
 quietly 'deploy/install_deps.sh all'
 quietly 'cmake --preset release'
-quietly 'cmake --build --preset release'
-! grep ' warning: ' "$machine/output.log" || fail "our code compiles without warnings"
+compile --preset release
 say "done"

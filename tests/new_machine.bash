@@ -57,6 +57,7 @@ debian_sources() {
 enter_as() {
   enter=(env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME="$2" TERM="${TERM:-dumb}" LANG=C.UTF-8
     http_proxy="${http_proxy:-}" https_proxy="${https_proxy:-}" no_proxy="${no_proxy:-}"
+    NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
     ${NOKV_CCACHE:+CCACHE_DIR=/var/cache/ccache CCACHE_UMASK=000}
     chroot --userspec="$1:$1" "$machine")
 }
@@ -68,6 +69,18 @@ inside() { "${enter[@]}" bash -c "cd $checkout && $1"; }
 quietly() {
   say "$1"
   inside "$1" >"$machine/output.log" 2>&1 || { tail -n 60 "$machine/output.log" && fail "failed: $1"; }
+}
+
+# compile ARGUMENT...: runs `cmake --build`. Prints all errors and warnings, because the machine is deleted
+# after a failure.
+compile() {
+  local code=0
+  say "cmake --build $*"
+  inside "cmake --build $* -- -k 0" >"$machine/output.log" 2>&1 || code=$?
+  if ((code != 0)) || grep -q ' warning: ' "$machine/output.log"; then
+    grep -v '^\[[0-9]*/[0-9]*\] ' "$machine/output.log"
+    fail "the build has errors or warnings"
+  fi
 }
 
 # make_machine PACKAGE...: installs the smallest Debian with these packages, and clones our sources there.
@@ -90,9 +103,13 @@ make_machine() {
     mkdir -p "$machine/etc/ssl/certs"
     cp /etc/ssl/certs/ca-certificates.crt "$machine/etc/ssl/certs/"
   fi
+  if [[ -d /usr/local/share/ca-certificates ]]; then  # Installing ca-certificates rewrites the file above.
+    cp -rL /usr/local/share/ca-certificates "$machine/usr/local/share/"
+  fi
   mount -t proc proc "$machine/proc"
   mount -t sysfs -o ro sysfs "$machine/sys"
   mount --bind /dev "$machine/dev"
+  mount -t devpts -o ptmxmode=666 devpts "$machine/dev/pts"  # Some tests open a terminal.
   mount -t tmpfs tmpfs "$machine/dev/shm"
   if [[ -n ${NOKV_CCACHE:-} ]]; then
     mkdir -p "$machine/var/cache/ccache"

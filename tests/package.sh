@@ -13,7 +13,7 @@ set -euo pipefail
 # shellcheck source-path=SCRIPTDIR source=new_machine.bash
 source "$(dirname "${BASH_SOURCE[0]}")/new_machine.bash"
 (($# == 1)) || fail "usage: tests/package.sh FOLDER_OF_PACKAGES"
-enter_namespaces "openssl redis-cli" "6380 2379 20170 20171 20172 9109 9101 9102 9103 9110" "$@"
+enter_namespaces "curl git openssl redis-cli" "6380 2379 20170 20171 20172 9109 9101 9102 9103 9110" "$@"
 packages=$(realpath "$1")
 seconds=60  # For a service to answer.
 
