@@ -192,6 +192,28 @@ TEST_CASE("a scan comes in pages that end between keys and at the region's end",
   REQUIRE(outside->result().scan().region_error().has_key_not_in_region());
 }
 
+TEST_CASE("a reverse scan continues at a key of the greatest length", "[store]") {
+  TestCluster cluster;
+  const std::string longest(kRegionKeyBytesMax, 'a');
+  cluster.MustPut(longest, "1");
+  cluster.MustPut("b", "2");
+  const StoreId leader = cluster.Leader();
+  kv::v1::Command command;
+  kv::v1::ScanRequest& scan = *command.mutable_scan();
+  *scan.mutable_context() = cluster.ContextFor(leader);
+  scan.set_limit(1);
+  scan.set_read_ts(UINT64_MAX);
+  scan.set_reverse(true);
+  for (const char* value : {"2", "1"}) {
+    const ReplyPtr reply = cluster.Submit(leader, command);
+    cluster.Settle();
+    REQUIRE(reply->result().scan().page().pairs_size() == 1);
+    REQUIRE(reply->result().scan().page().pairs(0).value() == value);
+    scan.set_end_key(reply->result().scan().page().next_key());
+  }
+  REQUIRE(scan.end_key().empty());
+}
+
 TEST_CASE("a check for conflicts and a scan of keys read no values", "[store][damage]") {
   TestCluster cluster;
   const StoreId leader = cluster.Leader();

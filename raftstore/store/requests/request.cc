@@ -40,7 +40,8 @@ Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
   const std::string& start = request.start_key();
   const std::string& end = request.end_key();
   for (const std::string* bound : {&start, &end}) {
-    if (bound->size() > kRegionKeyBytesMax) {
+    // The `next_key` of a reverse scan is a key with a zero byte appended.
+    if (bound->size() > kRegionKeyBytesMax + (bound->ends_with('\0') ? 1 : 0)) {
       return NotServed(fmt::format("a bound of {} bytes; at most {} are allowed", bound->size(),
                                    kRegionKeyBytesMax));
     }
