@@ -22,21 +22,52 @@ namespace {
 // The follower notices within this time that somebody has deleted a segment or a full backup.
 constexpr absl::Duration kChainCheckPeriod = absl::Minutes(10);
 constexpr absl::Duration kFollowRetryTime = absl::Seconds(1);
+// Scrubs between two full backups. Together they download the changes about twice.
+constexpr int kScrubsPerFullBackup = 4;
+constexpr int kScrubThreads = 4;  // Few, so that new segments get most of the network.
+
+struct SegmentScrub {
+  absl::Duration due = {};  // By PD's clock.
+  uint64_t damaged_ts = 0;  // Full backups up to here need a damaged segment to reach the present.
+};
+
+// Reads the segments after the full backup at `base_ts`. Returns false if they couldn't be read.
+bool ScrubSegments(const backup::Timeline& timeline, uint64_t base_ts, backup::Progress& progress,
+                   SegmentScrub& scrub) {
+  const absl::Status status = timeline.VerifyAfter(timeline.index().chains.back(), base_ts,
+                                                   *NewThreadPool(kScrubThreads), progress);
+  if (status.ok() || absl::IsCancelled(status)) return status.ok();
+  const bool is_damaged = absl::IsDataLoss(status);
+  if (is_damaged) scrub.damaged_ts = base_ts;
+  progress.Say(fmt::format(
+      "WARNING: {}: {}",
+      is_damaged ? "a new full backup is needed" : "the check of the changes is repeated later",
+      StdView(status.message())));
+  return is_damaged;
+}
 
 // Makes a full backup if one is due. Returns the time until the next look.
 absl::StatusOr<absl::Duration> BackUpIfDue(const BackupFlags& flags, absl::Duration period,
                                            const backup::ClusterCalls& calls,
-                                           backup::SegmentWriter& writer) {
+                                           backup::SegmentWriter& writer, SegmentScrub& scrub) {
   ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kList));
   ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
   if (timeline.index().chains.empty()) return backup::SegmentWriter::kIdlePeriod;
-  const std::vector<backup::ArchiveInfo> bases = timeline.BasesOf(timeline.index().chains.back());
+  std::vector<backup::ArchiveInfo> bases = timeline.BasesOf(timeline.index().chains.back());
+  std::erase_if(bases, [&](const auto& base) { return base.timestamp <= scrub.damaged_ts; });
   writer.set_base_ts(bases.empty() ? 0 : bases.front().timestamp);
   if (!bases.empty()) {
-    ASSIGN_OR_RETURN(const mvcc::Timestamp now, calls.GetTimestamp());
-    const absl::Duration left = absl::Milliseconds(pd::PhysicalMs(bases.back().timestamp)) +
-                                period - absl::Milliseconds(now.millis());
-    if (left > absl::ZeroDuration()) return std::min(left, kChainCheckPeriod);
+    ASSIGN_OR_RETURN(const mvcc::Timestamp now_ts, calls.GetTimestamp());
+    const absl::Duration now = absl::Milliseconds(now_ts.millis());
+    const uint64_t base_ts = bases.back().timestamp;
+    const absl::Duration left = absl::Milliseconds(pd::PhysicalMs(base_ts)) + period - now;
+    if (left > absl::ZeroDuration()) {
+      if (now < scrub.due || !ScrubSegments(timeline, base_ts, calls.progress(), scrub)) {
+        return std::min(left, kChainCheckPeriod);
+      }
+      scrub.due = now + std::max(period / kScrubsPerFullBackup, kChainCheckPeriod);
+      return absl::ZeroDuration();
+    }
   }
   RETURN_IF_ERROR(RunBackupCreate(flags));
   std::fflush(stdout);
@@ -48,13 +79,14 @@ absl::Status KeepFullBackups(const BackupFlags& flags, absl::Duration period,
                              const backup::ClusterCalls& calls, backup::SegmentWriter& writer) {
   absl::Duration pause = absl::InfiniteDuration();
   absl::Duration retry_time = kFollowRetryTime;
+  SegmentScrub scrub;
   for (uint64_t chain = 0;;) {
     const backup::Stopwatch waiting(calls.access().clock);
     do {
       RETURN_IF_ERROR(calls.Pause());
     } while (chain == writer.chain() && waiting.time() < pause);
     chain = writer.chain();
-    const absl::StatusOr<absl::Duration> next = BackUpIfDue(flags, period, calls, writer);
+    const absl::StatusOr<absl::Duration> next = BackUpIfDue(flags, period, calls, writer, scrub);
     retry_time = next.ok() ? kFollowRetryTime : std::min(2 * retry_time, kChainCheckPeriod);
     pause = next.value_or(retry_time);
     if (next.ok() || absl::IsCancelled(next.status())) continue;

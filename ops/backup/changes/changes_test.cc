@@ -325,6 +325,8 @@ TEST_CASE("a missing, changed or foreign segment stops only the times that need 
   const auto names_it = Catch::Contains(damage == 4 ? SegmentFiles::NameOf(number + 1) : name);
   CHECK_THAT(site.Restore(second_ts - 1).ToString(), names_it);
   CHECK_THAT(site.Times().Verify(site.executor, site.progress).ToString(), names_it);
+  const Chain newest = site.Times().index().chains.back();
+  REQUIRE_OK(site.Times().VerifyAfter(newest, second_ts, site.executor, site.progress));
   REQUIRE_OK(site.Restore(before_ts));
   site.RequireAllTimesFrom(second_ts);
 }

@@ -121,12 +121,17 @@ absl::Status Timeline::Verify(Executor& executor, Progress& progress) const {
     RETURN_IF_ERROR(CheckGapBefore(chain));
     const std::vector<ArchiveInfo> bases = BasesOf(chain);
     if (bases.empty()) continue;
-    ASSIGN_OR_RETURN(const Chain needed, files_.After(chain, bases.front().timestamp));
-    RETURN_IF_ERROR(files_.Replay(needed, executor, progress,
-                                  [](const CommittedRow&) { return absl::OkStatus(); }));
+    RETURN_IF_ERROR(VerifyAfter(chain, bases.front().timestamp, executor, progress));
     if (chain.last < index_.last) RETURN_IF_ERROR(files_.Read(chain.last + 1).status());
   }
   return files_.Read(index_.last).status();
+}
+
+absl::Status Timeline::VerifyAfter(const Chain& chain, uint64_t ts, Executor& executor,
+                                   Progress& progress) const {
+  ASSIGN_OR_RETURN(const Chain needed, files_.After(chain, ts));
+  return files_.Replay(needed, executor, progress,
+                       [](const CommittedRow&) { return absl::OkStatus(); });
 }
 
 absl::Status Timeline::Trim(Executor& executor, Progress& progress) const {

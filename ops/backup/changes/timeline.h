@@ -48,6 +48,10 @@ class Timeline {
   // Reads the segments after the oldest backup. DataLoss names a missing or damaged one.
   absl::Status Verify(Executor& executor, Progress& progress) const;
 
+  // Like Verify(), for the changes of one chain above `ts`.
+  absl::Status VerifyAfter(const Chain& chain, uint64_t ts, Executor& executor,
+                           Progress& progress) const;
+
   // Deletes the segments that no backup needs, except the last one. The archive must be open for
   // deleting. Does nothing while a backup can't be read.
   absl::Status Trim(Executor& executor, Progress& progress) const;

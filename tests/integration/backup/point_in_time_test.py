@@ -307,6 +307,22 @@ class CommandTest(Case):
         self.assertTrue(500 < len(rest) < 1000)
         self.check_restore(at, rest, "--skip-damaged")
 
+    def test_the_follower_finds_a_damaged_segment(self):
+        self.start()
+        follower = self.follow()
+        self.catch_up()
+        self.put({b"large": os.urandom(20_000)})
+        self.catch_up()
+        self.catch_up()
+        self.assertEqual(follower.stop(), 0)
+        segment = max(self.backups.glob("changes/*/*"), key=lambda path: path.stat().st_size)
+        flip_a_bit(segment)
+        follower = self.follow(name="restarted")
+        self.wait_for("a second full backup", (self.backups / "000002.cluster").exists)
+        self.assertIn(f"{segment}: was changed", follower.end_of_log(100))
+        at = self.catch_up()
+        self.check_restore(at, self.reader.rows(at))
+
     def test_a_failing_bucket_a_second_follower_and_retention(self):
         bucket = self.enter(buckets.FakeS3(str(self.scratch / "bucket")))
         self.use_bucket(bucket)
