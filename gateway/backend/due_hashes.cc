@@ -33,10 +33,12 @@ absl::StatusOr<std::vector<DecodedKey>> DueHashes::Find(uint64_t now_ms) {
   std::string value;
   for (size_t i = 0; i < kRecordsMax && records->Valid() && records->key() < end; ++i) {
     const DecodedExpiry due = DecodeDueHashKey(records->key());
-    ASSIGN_OR_RETURN(const bool is_found, db_.Get(ReadOptions{}, due.object_key, &value));
+    // A damaged hash loses its record, so that it doesn't hold up the later ones.
+    const absl::StatusOr<bool> is_found = db_.Get(ReadOptions{}, due.object_key, &value);
+    if (!absl::IsDataLoss(is_found.status())) RETURN_IF_ERROR(is_found.status());
     Object object;
     std::optional<DecodedKey> key = DecodeObjectKey(due.object_key);
-    if (key && is_found && DecodeObject(value, &object).ok() &&
+    if (key && is_found.value_or(false) && DecodeObject(value, &object).ok() &&
         object.fields.first_ms == due.expiry_ms) {
       keys.push_back(*std::move(key));
     } else {

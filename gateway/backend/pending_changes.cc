@@ -40,10 +40,7 @@ void PendingChanges::Begin(uint64_t now_ms, const AllCounts& counts, const AllCo
     used_ = std::vector<Entry*>();
     first_members_ = std::vector<size_t>();
   }
-  if (scratch_.capacity() > kScratchBytesKept) {
-    scratch_.clear();
-    scratch_.shrink_to_fit();
-  }
+  if (scratch_.capacity() > kScratchBytesKept) std::string().swap(scratch_);
   uses_ = {};
   first_members_.clear();
   rows_.Begin(now_ms);
@@ -306,8 +303,12 @@ absl::StatusOr<PendingChanges::Entry*> PendingChanges::LoadEncoded(int database,
 
 absl::Status PendingChanges::TakeAnswer(const Lookup& lookup, Entry* entry) {
   if (!lookup.is_found) return absl::OkStatus();
-  // If the object is replaced, its records must go too, so their collection must be known.
-  if (!lookup.wants_value && HasRecords(lookup.expiry_ms)) return Complete(entry);
+  // If the object is replaced, its records must go too, so their collection must be known. A
+  // damaged object leaves them behind: otherwise it could never be deleted, expire or be evicted.
+  if (!lookup.wants_value && HasRecords(lookup.expiry_ms)) {
+    if (absl::Status read = Complete(entry); !absl::IsDataLoss(read)) return read;
+    entry->object = {};
+  }
   if (lookup.wants_value) {
     RETURN_IF_ERROR(DecodeObject(lookup.value, &entry->object));
     entry->stored_collection = entry->object.collection;

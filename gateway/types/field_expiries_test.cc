@@ -25,6 +25,23 @@ uint64_t DueRecords(backend::Fixture& storage) {
   return storage.StoredRecords(backend::kDueHashSpace, 0);
 }
 
+// Flips a bit in each stored copy of the value, and restarts the server.
+void Damage(server::EmbeddedServer& server, const std::string& value) {
+  REQUIRE(server.storage.db->Flush().ok());
+  vfs::MemFileSystem& disk = server.storage.memory;
+  const Texts names = disk.List("/db").value();
+  for (const std::string& name : names) {
+    if (!name.ends_with(".log")) continue;
+    const auto file = disk.OpenRead("/db/" + name).value();
+    std::string bytes(file->size_bytes(), '\0');
+    REQUIRE(file->Read(0, bytes.size(), bytes.data()).ok());
+    for (size_t at = bytes.find(value); at != std::string::npos; at = bytes.find(value, at + 1)) {
+      REQUIRE(disk.FlipBit("/db/" + name, at, 0).ok());
+    }
+  }
+  server.Reopen();
+}
+
 TEST_CASE("expiring fields agree with a model, whether or not they are swept", "[fields]") {
   const uint64_t seed = GENERATE(1, 2, 4);
   server::EmbeddedServer server;
@@ -68,6 +85,34 @@ TEST_CASE("the sweep leaves no record of expired fields, also after a restart", 
   CHECK(DueRecords(server.storage) == 0);
   CHECK(server({"DBSIZE"}) == ":1\r\n");
   CHECK(server.storage.backend->expired_keys() == 0);
+}
+
+TEST_CASE("a damaged hash can be removed, and holds up no other key", "[fields]") {
+  server::EmbeddedServer server;
+  const std::string value(1000, 'd');
+  server({"HSETEX", "damaged", "EX", "10", "FIELDS", "1", "f", value});
+  server({"HSETEX", "damaged", "EX", "1", "FIELDS", "1", "g", "v"});
+  server({"HSETEX", "intact", "EX", "20", "FIELDS", "1", "f", "v"});
+  server({"HSETEX", "intact", "EX", "2", "FIELDS", "1", "g", "v"});
+  Damage(server, value);
+  REQUIRE(server({"HGET", "damaged", "f"}).starts_with("-"));
+  server.storage.clock.Advance(absl::Seconds(3));
+  CHECK(Sweep(server.storage) == 1);
+  CHECK(server({"SET", "damaged", "v", "GET"}).starts_with("-"));
+
+  SECTION("deleted") { CHECK(server({"DEL", "damaged", "intact"}) == ":2\r\n"); }
+  SECTION("overwritten") {
+    CHECK(server({"SET", "damaged", "v"}) == "+OK\r\n");
+    CHECK(server({"GETDEL", "damaged"}) == "$1\r\nv\r\n");
+    server({"DEL", "intact"});
+  }
+  SECTION("expired") { server.storage.clock.Advance(absl::Seconds(20)); }
+  SECTION("evicted") {
+    server({"CONFIG", "SET", "maxmemory", "1", "maxmemory-policy", "allkeys-lru"});
+    for (int i = 0; i < 5; ++i) server.Run();
+  }
+  CHECK(server({"DBSIZE"}) == ":0\r\n");
+  CHECK(server.storage.ExpiryRecords(0) == 0);
 }
 
 TEST_CASE("commands cost what they touch, although half of the fields have expired", "[fields]") {
