@@ -20,7 +20,7 @@ if(TARGET nokv::engine)
       eviction/data_size.cc eviction/evictor.cc eviction/key_sampler.cc eviction/usage_table.cc
       eviction/victims.cc
     DEPS nokv::engine nokv::gateway_keys nokv::users
-    PRIVATE_DEPS PkgConfig::XXHASH)
+    PRIVATE_DEPS PkgConfig::XXHASH spdlog::spdlog)
   target_compile_definitions(nokv_gateway_backend PRIVATE XXH_INLINE_ALL)
 
   nokv_test(gateway_backend_test

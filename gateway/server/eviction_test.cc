@@ -1,4 +1,5 @@
 // Tests `maxmemory` with commands over the real engine.
+#include "gateway/backend/engine_expiry.h"
 #include "gateway/server/test_embedded.h"
 
 #include <catch2/catch.hpp>
@@ -209,6 +210,23 @@ TEST_CASE("writes fail while nothing can be evicted, until a deletion", "[evicti
   CHECK(cache({"DEL", "hash"}) == ":1\r\n");
   CHECK(cache({"SET", "k", "v"}) == "+OK\r\n");
   CHECK(cache.Figures().exceeded_ms == 0);
+}
+
+TEST_CASE("the limit holds while evictions fail", "[eviction]") {
+  CacheServer cache;
+  cache({"SET", "newer", "v"});
+  WriteBatch unknown_format;
+  unknown_format.SetWithExpiry(backend::EncodeObjectKey(0, "newer"), std::string(2000, '\xff'),
+                               backend::kRecordsExpiryMark);
+  REQUIRE(cache.storage.db->Write(unknown_format).ok());
+  cache.Reopen();
+  cache.Limit(1000, "allkeys-lru");
+  for (int i = 0; i < 4; ++i) {
+    CHECK(cache({"SET", "k", "v"}).starts_with("-OOM command not allowed"));
+    cache.storage.clock.Advance(absl::Milliseconds(400));
+  }
+  CHECK(cache({"FLUSHDB"}) == "+OK\r\n");
+  CHECK(cache({"SET", "k", "v"}) == "+OK\r\n");
 }
 
 TEST_CASE("reads change the usage of a key, and write nothing", "[eviction]") {

@@ -1,5 +1,7 @@
 #include "gateway/backend/eviction/evictor.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -15,6 +17,7 @@ constexpr uint64_t kCountedPerWrittenByte = 16;
 constexpr uint64_t kSubtractedBytesPerStep = 128 << 10;
 constexpr int kEvictionStepsMin = 16;
 constexpr uint64_t kEvictionPauseMs = 1000;
+constexpr uint64_t kEvictionQuietMs = 60'000;  // A failure this soon after another is not logged.
 
 }  // namespace
 
@@ -78,7 +81,11 @@ void Evictor::MakeRoom(Evictable& data) {
   usage_->set_now_ms(started_ms);
   const uint64_t written_bytes = std::exchange(written_bytes_, 0);
   is_full_ = is_behind_ = false;
-  if (!size_ || started_ms < paused_until_ms_) return;
+  if (!size_) return;
+  if (started_ms < paused_until_ms_) {
+    is_full_ = is_exceeded();
+    return;
+  }
   const KeyCounts counts = data.ClientKeys();
   samplers_.all.set_keys(counts.keys);
   samplers_.expiring.set_keys(counts.expiring);
@@ -89,7 +96,14 @@ void Evictor::MakeRoom(Evictable& data) {
   absl::Status status = size_->Count(counted_bytes);
   status.Update(Shrink(data, written_bytes));
   is_behind_ = status.ok() && (is_behind_ || size_->is_counting() || size_->is_subtracting());
-  if (!status.ok()) paused_until_ms_ = started_ms + kEvictionPauseMs;
+  if (!status.ok()) {
+    if (paused_until_ms_ == 0 || started_ms >= paused_until_ms_ + kEvictionQuietMs) {
+      spdlog::warn("cannot count or evict keys, so writes above maxmemory get -OOM: {}",
+                   StdView(status.message()));
+    }
+    paused_until_ms_ = started_ms + kEvictionPauseMs;
+    is_full_ = is_exceeded();
+  }
   Publish();
 }
 
