@@ -13,12 +13,14 @@ absl::StatusOr<uint16_t> Ports::Listen(command::Endpoint endpoint, const net::Ad
                                        std::string_view flag) {
   if (!poller_.is_open()) poller_ = net::Descriptor(epoll_create1(EPOLL_CLOEXEC));
   if (!poller_.is_open()) return ErrnoStatus(errno, "cannot create", "an epoll instance");
+  const auto in_use = [flag](uint16_t number) {
+    return InvalidArgumentError("this gateway uses port {} already; give {} another one", number,
+                                flag);
+  };
+  if (endpoints_.contains(address.port)) return in_use(address.port);
   ASSIGN_OR_RETURN(net::Descriptor socket, net::ListenOnFirst(address, flag));
   const uint16_t port = net::LocalAddressOf(socket.number()).port;
-  if (!endpoints_.emplace(port, endpoint).second) {
-    return InvalidArgumentError("this gateway uses port {} already; give {} another one", port,
-                                flag);
-  }
+  if (!endpoints_.emplace(port, endpoint).second) return in_use(port);  // The system chose it.
   epoll_event event{};
   event.events = EPOLLIN;
   event.data.fd = socket.number();

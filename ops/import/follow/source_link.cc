@@ -141,7 +141,11 @@ absl::StatusOr<std::string> SourceLink::TakeText(int64_t length) {
 
 absl::StatusOr<SourceInfo> SourceLink::AskInfo(std::string_view section) {
   ASSIGN_OR_RETURN(const std::string text, AskText("INFO", section));
-  return ParseInfo(text);
+  if (FieldOfInfo(text, "sentinel_masters").empty()) return ParseInfo(text);
+  return InvalidArgumentError(
+      "{} is a sentinel, which has no data\ngive --from the master's address; SENTINEL MASTERS "
+      "shows it",
+      address_.Name());
 }
 
 absl::Status SourceLink::Refusal(std::string_view command, std::string_view line) const {
