@@ -5,15 +5,26 @@ Usage: run redis_gateways_test PROGRAMS [unittest arguments]
 
 import hashlib
 import os
+import time
 
-from harness import cluster_case
-from harness.cluster_processes import ask
+from harness import cluster_case, cluster_processes
+from harness.daemons import wait_until
 from harness.redis_server import Nokv, Raw, bulk
 from redis_comparison import elements
 from redis_gateways import Gateways
 
 OK = b"+OK\r\n"
 KEYS = [b"key-%d" % i for i in range(100)]
+PEERS_WAIT_SECONDS = 2  # After this time, a gateway acknowledges a change that others may still lack.
+
+
+def ask(port, *words):
+    """Repeats the command until it is served. After a stall, a gateway may refuse it or disconnect."""
+    def served():
+        reply = cluster_processes.ask(port, *words)
+        return None if reply is None or reply.startswith(b"-TRYAGAIN") else reply
+
+    return wait_until(f"port {port} serves {words[0]}", served)
 
 
 def run_by_sha(port, text):
@@ -43,14 +54,19 @@ class OneServer(cluster_case.Case):
         self.addCleanup(client.close)
         return client
 
+    def check_change(self, port, command, probe, wanted, reply=OK):
+        """The reply of `probe` must begin with `wanted` at once, unless the gateway's wait has run out."""
+        start = time.monotonic()
+        self.assertEqual(ask(port, *command.split()), reply)
+        if time.monotonic() - start >= 0.9 * PEERS_WAIT_SECONDS:
+            self.wait_for(f"{command} reaches the other gateway", lambda: probe().startswith(wanted))
+        self.assertEqual(probe()[:len(wanted)], wanted)
+
     def check_user(self, changer, other):
-        client = self.connect(other)
-        self.assertEqual(ask(changer, "ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all"), OK)
-        self.assertEqual(client.ask("AUTH", "ann", "secret"), OK)
-        self.assertEqual(ask(changer, "ACL", "SETUSER", "ann", "-get"), OK)
-        self.assertRegex(client.ask("GET", "a"), b"^-NOPERM")
-        self.assertEqual(ask(changer, "ACL", "DELUSER", "ann"), b":1\r\n")
-        self.assertRegex(ask(other, "AUTH", "ann", "secret"), b"^-WRONGPASS")
+        client, auth = self.connect(other), ("AUTH", "ann", "secret")
+        self.check_change(changer, "ACL SETUSER ann on >secret ~* +@all", lambda: client.ask(*auth), OK)
+        self.check_change(changer, "ACL SETUSER ann -get", lambda: client.ask("GET", "a"), b"-NOPERM")
+        self.check_change(changer, "ACL DELUSER ann", lambda: ask(other, *auth), b"-WRONGPASS", reply=b":1\r\n")
         self.assertEqual(client.rest(), b"")
 
     def check_watch(self, port, other):
@@ -68,8 +84,7 @@ class OneServer(cluster_case.Case):
         first, second = self.start()
         ask(first, "SCRIPT", "LOAD", "return 0")
         self.assertEqual(run_by_sha(second, "return 0"), b":0\r\n")
-        self.assertEqual(ask(first, "SCRIPT", "FLUSH"), OK)
-        self.assertRegex(run_by_sha(second, "return 0"), b"^-NOSCRIPT")
+        self.check_change(first, "SCRIPT FLUSH", lambda: run_by_sha(second, "return 0"), b"-NOSCRIPT")
         self.check_user(first, second)
         self.check_watch(first, second)
 
@@ -109,8 +124,9 @@ class OneServer(cluster_case.Case):
         self.gateways.wait_until_linked()
         ask(third, "CLUSTER", "SLOTS")  # Another client.
         self.assertEqual(set(listed()), set(wanted))
-        self.assertEqual(sum(int(ask(port, "DBSIZE")[1:]) for port in self.gateways.daemons),
-                         len(elements(ask(third, "KEYS", "*"))))
+        count = len(elements(ask(third, "KEYS", "*")))
+        self.wait_for("the gateways agree on the slots, and count each key once",
+                      lambda: sum(int(ask(port, "DBSIZE")[1:]) for port in self.gateways.daemons) == count)
         self.assertEqual(ask(known[0], "FLUSHALL"), OK)
         self.assertEqual(ask(third, "KEYS", "*"), b"*0\r\n")
 

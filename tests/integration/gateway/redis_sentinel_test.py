@@ -59,6 +59,20 @@ class Embedded(cluster_case.BaseCase):
             for line in SAME_REPLIES.replace("\n", ";").split(";"):
                 self.assertEqual(ours.ask(*line.split()), theirs.ask(*line.split()), line)
 
+    def test_a_mistaken_port_is_named(self):
+        def error_of(program, *flags):
+            result = subprocess.run(
+                [os.path.join(cluster_case.PROGRAMS, program), *flags, "--workdir", self.scratch / program],
+                capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+            self.assertNotEqual(result.returncode, 0)
+            return result.stderr
+
+        address = f"127.0.0.1:{self.port}"
+        self.assertIn(f"uses port {self.port} already; give --sentinel-addr another one",
+                      error_of("nokv-redis", "--addr", address, "--sentinel-addr", address))
+        self.start()
+        self.assertIn("is a sentinel", error_of("nokv", "import", "--from", f"redis://{address}"))
+
     def test_its_password_and_the_users_get_in_over_tls_and_see_nothing_of_the_data(self):
         authority = secured_cluster.Authority(cluster_case.PROGRAMS, str(self.scratch / "certs"))
         (self.scratch / "password").write_text("own\n")
