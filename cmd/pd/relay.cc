@@ -94,6 +94,7 @@ struct Relay::Core {
     MutexLock lock(mutex);
     if (network == nullptr) return call->Answer(NotSentBecause("PD is stopping"));
     kv::v1::Command& command = *request.mutable_command();
+    access::SetAuthor(call->pass().caller(), command);
     network->Call(request.address(), command.has_changes() ? command : std::move(command),
                   absl::Milliseconds(std::min(request.timeout_ms(), kRelayedMillisMax)),
                   [call](absl::StatusOr<kv::v1::CommandResult> result) {

@@ -12,7 +12,8 @@
 //      records of stores with an incarnation and of regions with the number of replicas that they
 //      should have
 //   4  regions that split, merge and sleep; PD's records of borders and of its settings
-//   5  watches: locks have floors, and stores confirm each other's hibernated leaders
+//   5  watches: locks have floors, and stores confirm each other's hibernated leaders; locks and
+//      commit records with an author
 //
 // To add a version, raise kClusterVersionMax, add a line here, and add a constant below for each
 // feature that the version allows. The leader checks the constant before it proposes.
@@ -41,5 +42,6 @@ inline constexpr uint32_t kSplitsVersion = 4;
 inline constexpr uint32_t kMergesVersion = 4;
 inline constexpr uint32_t kSleepVersion = 4;
 inline constexpr uint32_t kWatchVersion = 5;
+inline constexpr uint32_t kAuthorsVersion = 5;
 
 }  // namespace nokv

@@ -97,9 +97,9 @@ struct CommitRequest {
   // fails with Unavailable, the client then removes its locks instead of letting them expire.
   bool is_only_call = false;
 
-  // Makes the transaction's hash a secret of this client, so that other users can't pose as its
-  // owner by guessing its mutations. No other client can repeat such a commit. `is_only_call` has
-  // this effect too.
+  // Makes the transaction's hash a secret of this client. This protects a commit with a node's
+  // certificate from users who guess its mutations. No other client can repeat such a commit.
+  // `is_only_call` has this effect too.
   bool has_secret_hash = false;
 
   // All keys of the turn of `turn_owner`. The commit keeps the turn while it runs, and ends it with
@@ -123,6 +123,9 @@ struct CommitRequest {
   absl::Duration finish_timeout = absl::ZeroDuration();
   // The client keeps this object while it has the mutations, which may be after the answer.
   std::shared_ptr<void> memory = {};
+
+  // Only for a node that commits for a user: `Context.author` of kv.proto.
+  uint64_t author = 0;
 };
 
 // The key whose record decides the commit: the smallest key of the mutations, or start of a deleted

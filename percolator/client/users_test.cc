@@ -1,4 +1,6 @@
 // Tests the client of a user, who sees neither the primary keys of locks nor foreign boundaries.
+#include "percolator/client/cause.h"
+#include "percolator/client/operations/prepare_commit.h"
 #include "percolator/client/testing/as_user.h"
 #include "percolator/client/testing/test_fixture.h"
 
@@ -208,6 +210,112 @@ TEST_CASE("a lock with the start of another transaction doesn't hide its commit 
   REQUIRE(f.world.data.Serve(twin, {}).prewrite().has_done());
   SECTION("a node") { REQUIRE(f.blocking.Scan({.at = f.Now()})->rows.size() == 3); }
   SECTION("a user") { REQUIRE(f.Keys({}) == "amz"); }
+}
+
+// A node commits for Bob, as a store does. Alice knows the start and the hash.
+struct WithTwoAuthors : WithUser {
+  WithTwoAuthors() : WithUser({AllOf("a"), AllOf("m")}) {}
+
+  template <typename Request>
+  Request& AboutBobs(Request* request) const {
+    request->set_start_ts(bobs.start.bits());
+    request->set_mutations_hash(HashOf(bobs.mutations));
+    request->mutable_context()->set_author(bobs.author);
+    return *request;
+  }
+
+  kv::v1::CommandResult RunAsAlice(kv::v1::Command command) {
+    REQUIRE(access::CheckCommand(as_user.caller, command).ok());
+    access::SetAuthor(as_user.caller, command);
+    return world.data.Serve(command, {});
+  }
+
+  void PrewriteAsAlice(const char* key) {
+    kv::v1::Command command;
+    kv::v1::PrewriteRequest& request = AboutBobs(command.mutable_prewrite());
+    request.set_primary_key("a");
+    request.set_txn_size(3);
+    request.add_mutations()->set_key(key);
+    request.mutable_mutations(0)->set_kind(kv::v1::MUTATION_KIND_DELETE);
+    REQUIRE(RunAsAlice(command).prewrite().has_done());
+  }
+
+  bool CommitAsAlice(const char* key) {
+    kv::v1::Command command;
+    AboutBobs(command.mutable_commit()).add_keys(key);
+    command.mutable_commit()->set_commit_ts(Now().bits());
+    return RunAsAlice(command).commit().has_done();
+  }
+
+  void LockAsBob() {
+    world.fate = [](const std::string&, const kv::v1::Command& command) {
+      return command.has_prewrite() ? TestWorld::Fate::kArrives : TestWorld::Fate::kLost;
+    };
+    REQUIRE_FALSE(blocking.Commit(bobs).ok());
+    world.fate = nullptr;
+  }
+
+  const CommitRequest bobs{.start = Now(),
+                           .mutations = {{.key = "a", .value = "1"},
+                                         {.key = "m", .value = "2"},
+                                         {.key = "z", .value = "3"}},
+                           .timeout = absl::Milliseconds(150),
+                           .author = access::AuthorOf("bob")};
+};
+
+TEST_CASE("a user who knows the hash can't end the locks of another", "[client][users][author]") {
+  WithTwoAuthors f;
+  f.LockAsBob();
+  for (const char* const key : {"a", "m"}) {
+    REQUIRE_FALSE(f.CommitAsAlice(key));
+    kv::v1::Command command;
+    f.AboutBobs(command.mutable_resolve_lock()).add_keys(key);
+    f.RunAsAlice(command);
+    f.AboutBobs(command.mutable_batch_rollback()).add_keys(key);
+    f.RunAsAlice(command);
+    f.AboutBobs(command.mutable_txn_heart_beat()).set_primary_key(key);
+    REQUIRE_FALSE(f.RunAsAlice(command).txn_heart_beat().has_done());
+  }
+  // A reader settles her lock, which has the same primary key, with all its like in the region.
+  f.PrewriteAsAlice("m2");
+  REQUIRE(f.Keys({.start = "m2", .end = "n"}).empty());
+  REQUIRE(f.world.data.Locked() == std::vector<std::string>{"a", "m", "z"});
+  REQUIRE(f.Show(f.blocking.Commit(f.bobs)) == "committed");
+  REQUIRE(f.All(f.Now()) == "123");
+}
+
+TEST_CASE("a user's records with the same hash commit no key of another",
+          "[client][users][author]") {
+  WithTwoAuthors f;
+  const char* const key = GENERATE(true, false) ? "a" : "m";
+  f.PrewriteAsAlice(key);
+  if (GENERATE(true, false)) REQUIRE(f.CommitAsAlice(key));
+  REQUIRE(CauseOf(f.blocking.Commit(f.bobs).status()) == Cause::kOtherMutations);
+  REQUIRE(f.All(f.Now()) == "---");
+}
+
+TEST_CASE("a commit is repeated with or without its author", "[client][users][author]") {
+  WithUser f({AllOf("")});
+  CommitRequest request{.start = f.Now(), .mutations = kAcross};
+  const bool is_first_checked = GENERATE(false, true);
+  const users::Caller alice = f.as_user.caller;
+  const users::Caller unchecked = users::Caller::Unchecked(false);
+  const int prewrites_before_change = GENERATE(1, 2, 3);
+  int prewrites = 0;
+  f.as_user.caller = is_first_checked ? alice : unchecked;
+  f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    if (command.has_prewrite() && ++prewrites == prewrites_before_change) {
+      f.as_user.caller = is_first_checked ? unchecked : alice;
+    }
+    return command.has_resolve_lock() ? TestWorld::Fate::kLost : TestWorld::Fate::kArrives;
+  };
+  REQUIRE(f.Show(f.user.Commit(request)) == "committed");
+  f.world.fate = nullptr;
+  REQUIRE(f.All(f.Now()) == "123");
+  REQUIRE(f.Show(f.user.Commit(request)) == "committed");
+  request.author = access::AuthorOf("alice");
+  REQUIRE(f.Show(f.blocking.Commit(request)) == "committed");
+  REQUIRE(f.Commits("z").size() == 1);
 }
 
 // Store 1 refuses the connection, for example because its certificate has expired.

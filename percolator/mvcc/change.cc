@@ -61,7 +61,8 @@ absl::Status AppendCommit(const Snapshot& snapshot, std::string_view key, const 
   WriteRecord record{.kind = static_cast<WriteKind>(lock.kind),
                      .start = lock.start,
                      .expiry_ms = lock.expiry_ms,
-                     .mutations_hash = lock.primary == key ? lock.mutations_hash : 0};
+                     .mutations_hash = lock.primary == key ? lock.mutations_hash : 0,
+                     .author = lock.primary == key ? lock.author : 0};
   if (lock.short_value.has_value()) record.value = *lock.short_value;
   // Readers can raise `commit` to the start timestamp of another transaction, which may have left
   // its rollback record there.

@@ -40,7 +40,8 @@ absl::StatusOr<CommitAnswer> EvaluateCommit(const Snapshot& snapshot, const Comm
       return NoLock{.key = std::string(key), .is_rolled_back = past.is_rolled_back};
     }
     // `key` may be a secondary key, whose record has no hash.
-    if (past.own_hash != 0 && past.own_hash != transaction.mutations_hash) {
+    if (past.own_hash != 0 &&
+        (past.own_hash != transaction.mutations_hash || !transaction.MayBeBy(past.own_author))) {
       return OtherMutations{std::string(key)};
     }
     committed = past.own_commit;

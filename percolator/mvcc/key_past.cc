@@ -17,6 +17,7 @@ bool IsMarkOf(const Version& version, Timestamp start) {
 void TakeCommit(const Version& version, KeyPast& past) {
   past.own_commit = version.commit;
   past.own_hash = version.write.mutations_hash;
+  past.own_author = version.write.author;
 }
 
 // Finds the first commit above the start. If that is not the transaction's own commit, the

@@ -39,7 +39,7 @@ struct Exists {
   std::string key;
 };
 
-// The start timestamp belongs to a transaction with other mutations.
+// The start timestamp belongs to a transaction with other mutations, or of another author.
 struct OtherMutations {
   std::string key;  // The key with the other transaction's lock or record.
 };
@@ -47,6 +47,7 @@ struct OtherMutations {
 struct KeyPast {
   std::optional<Timestamp> own_commit;
   uint64_t own_hash = 0;  // `mutations_hash` in the record of `own_commit`.
+  uint64_t own_author = 0;
   bool is_rolled_back = false;
   Timestamp newest_commit;        // The newest commit above the start by another transaction.
   Timestamp newest_commit_start;  // Start of the transaction of `newest_commit`.
@@ -57,7 +58,8 @@ struct KeyPast {
   // must match. If `transaction` has no hash, any record matches.
   bool IsCommitOf(const TransactionName& transaction, bool is_primary) const {
     return transaction.mutations_hash == 0 ||
-           own_hash == (is_primary ? transaction.mutations_hash : 0);
+           (own_hash == (is_primary ? transaction.mutations_hash : 0) &&
+            transaction.MayBeBy(own_author));
   }
 };
 

@@ -47,14 +47,15 @@ uint64_t SipHash(const std::array<uint64_t, 2>& key, std::string_view message) {
 
 uint64_t TagOf(const TransactionName& transaction, std::string_view primary) {
   static const std::array<uint64_t, 2> kKey = {EntropySeed(), EntropySeed()};
-  const std::array<uint64_t, 3> parts = {transaction.start.bits(), transaction.mutations_hash,
-                                         SipHash(kKey, primary)};
+  const std::array<uint64_t, 4> parts = {transaction.start.bits(), transaction.mutations_hash,
+                                         transaction.author, SipHash(kKey, primary)};
   const auto bytes = std::bit_cast<std::array<char, sizeof(parts)>>(parts);
   return std::max<uint64_t>(SipHash(kKey, {bytes.data(), bytes.size()}), 1);
 }
 
 uint64_t TagOf(const LockRecord& lock) {
-  return TagOf({.start = lock.start, .mutations_hash = lock.mutations_hash}, lock.primary);
+  return TagOf({.start = lock.start, .mutations_hash = lock.mutations_hash, .author = lock.author},
+               lock.primary);
 }
 
 }  // namespace nokv::mvcc

@@ -16,7 +16,7 @@
 
 namespace nokv::mvcc {
 
-// All locks of one transaction have the same tag. It is never 0.
+// All locks of one transaction have the same tag, unless only some have its author. It is never 0.
 uint64_t TagOf(const TransactionName& transaction, std::string_view primary);
 uint64_t TagOf(const LockRecord& lock);
 

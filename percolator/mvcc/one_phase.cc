@@ -103,7 +103,8 @@ absl::Status CheckRequest(const OnePhase& write, KeyOwner owner) {
 absl::StatusOr<OnePhaseAnswer> CheckOnePhase(const Snapshot& snapshot, const OnePhase& write,
                                              const BlindLookBack& look_back) {
   NOKV_CHECK(write.start.is_issued() && !write.mutations.empty());
-  const TransactionName transaction{.start = write.start, .mutations_hash = write.mutations_hash};
+  const TransactionName transaction{
+      .start = write.start, .mutations_hash = write.mutations_hash, .author = write.author};
   const Since since = write.is_blind ? Since::kAnything : Since::kConflicts;
   NoConflict clear;
   uint64_t records = 0;
@@ -163,11 +164,13 @@ absl::StatusOr<WriteAnswer> WriteOnePhase(const OnePhase& write, const NoConflic
     const bool overlaps =
         std::any_of(clear.marks.begin(), clear.marks.end(),
                     [&](const MarkAbove& mark) { return mark.mutation == i && mark.at == commit; });
+    const bool has_hash = write.mutations_hash != 0 && mutation.key == write.primary;
     const WriteRecord record{
         .kind = mutation.kind == MutationKind::kLock ? WriteKind::kLockOnly : WriteKind::kDelete,
         .start = write.start,
         .overlaps_rollback = overlaps,
-        .mutations_hash = mutation.key == write.primary ? write.mutations_hash : 0};
+        .mutations_hash = has_hash ? write.mutations_hash : 0,
+        .author = has_hash ? write.author : 0};
     if (mutation.kind == MutationKind::kAdd) {
       NOKV_CHECK(base != clear.bases.end());
       ASSIGN_OR_RETURN(const std::optional<CannotAddReason> reason,

@@ -42,6 +42,7 @@ struct OnePhase {
   // primary's commit record stores the hash.
   uint64_t mutations_hash = 0;
   std::string_view primary = {};
+  uint64_t author = 0;  // Stored with the hash.
 };
 
 // InvalidArgument if the start is not a timestamp from PD, or if CheckMutations() fails. Also if a

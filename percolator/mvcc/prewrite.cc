@@ -16,7 +16,8 @@ absl::Status AppendLock(const Prewrite& prewrite, const Mutation& mutation,
                   .ttl_ms = prewrite.ttl_ms,
                   .min_commit = prewrite.min_commit,
                   .txn_size = prewrite.txn_size,
-                  .mutations_hash = prewrite.transaction.mutations_hash};
+                  .mutations_hash = prewrite.transaction.mutations_hash,
+                  .author = prewrite.transaction.author};
   if (mutation.kind == MutationKind::kPut) {
     lock.kind = LockKind::kPut;
     lock.expiry_ms = mutation.expiry_ms;

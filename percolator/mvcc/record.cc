@@ -41,6 +41,7 @@ Flaw FlawOfPutFields(bool is_put, uint64_t expiry_ms, std::optional<size_t> valu
 
 Flaw FlawOf(const WriteHead& head, size_t value_bytes) {
   if (head.kind < WriteKind::kPut || head.kind > WriteKind::kRollback) return "unknown kind";
+  if (head.author != 0 && head.mutations_hash == 0) return "author without a hash";
   if (!head.start.is_issued()) return "start timestamp is not from PD";
   if (head.kind == WriteKind::kRollback && head.overlaps_rollback) {
     return "rollback mark that overlaps a rollback";
@@ -52,6 +53,7 @@ Flaw FlawOf(const WriteHead& head, size_t value_bytes) {
 
 Flaw FlawOf(const LockRecord& record) {
   if (record.kind < LockKind::kPut || record.kind > LockKind::kLockOnly) return "unknown kind";
+  if (record.author != 0 && record.mutations_hash == 0) return "author without a hash";
   if (!record.start.is_issued()) return "start timestamp is not from PD";
   if (record.min_commit != Timestamp() && record.min_commit <= record.start) {
     return "lowest commit timestamp is not above the start";
@@ -123,7 +125,11 @@ absl::Status Malformed(std::string_view what, std::string_view bytes) {
                        absl::BytesToHexString(AbslView(bytes.substr(0, kRecordBytesShown))));
 }
 
-uint8_t VersionFor(uint64_t mutations_hash) { return mutations_hash == 0 ? 1 : 2; }
+template <typename Record>
+uint8_t VersionFor(const Record& record) {
+  if (record.author != 0) return 3;
+  return record.mutations_hash == 0 ? 1 : 2;
+}
 
 struct ParsedWriteHead {
   WriteHead head;
@@ -140,12 +146,13 @@ absl::StatusOr<ParsedWriteHead> ParseWriteHead(std::string_view bytes) {
   const bool is_whole = from.Fixed(&head.kind) && from.Fixed(&flags) &&
                         TakeTimestamp(from, &head.start) &&
                         ((flags & kHasHash) == 0 || from.Fixed(&head.mutations_hash)) &&
+                        (bytes.front() < 3 || from.Fixed(&head.author)) &&
                         TakePutFields(from, flags, &head.expiry_ms, &value_bytes);
-  // Each record has exactly one valid encoding: version 1 without a hash, version 2 with one.
+  // Each record has exactly one valid encoding, in the lowest version that has its fields.
   const bool has_hash = head.mutations_hash != 0;
   if (!is_whole || (flags & ~(kWriteFlags | kHasHash)) != 0 ||
       has_hash != ((flags & kHasHash) != 0) ||
-      static_cast<uint8_t>(bytes.front()) != VersionFor(head.mutations_hash)) {
+      static_cast<uint8_t>(bytes.front()) != VersionFor(head)) {
     return Malformed("write", bytes);
   }
   head.overlaps_rollback = (flags & kOverlapsRollback) != 0;
@@ -165,7 +172,8 @@ absl::StatusOr<std::string> EncodeWrite(const WriteRecord& record) {
                        .overlaps_rollback = record.overlaps_rollback,
                        .expiry_ms = record.expiry_ms,
                        .has_value = record.value.has_value(),
-                       .mutations_hash = record.mutations_hash};
+                       .mutations_hash = record.mutations_hash,
+                       .author = record.author};
   const size_t value_bytes = record.value.has_value() ? record.value->size() : 0;
   if (const Flaw flaw = FlawOf(head, value_bytes); !flaw.empty()) {
     return InvalidArgumentError("write record: {}", flaw);
@@ -175,11 +183,12 @@ absl::StatusOr<std::string> EncodeWrite(const WriteRecord& record) {
   if (record.mutations_hash != 0) flags |= kHasHash;
   std::string out;
   out.reserve(kWriteHeadBytesMax + value_bytes);
-  PutFixed(out, VersionFor(record.mutations_hash));
+  PutFixed(out, VersionFor(record));
   PutFixed(out, record.kind);
   PutFixed(out, flags);
   PutFixed(out, record.start.bits());
   if (record.mutations_hash != 0) PutFixed(out, record.mutations_hash);
+  if (record.author != 0) PutFixed(out, record.author);
   AppendPutFields(out, record.expiry_ms, record.value);
   return out;
 }
@@ -192,7 +201,8 @@ absl::StatusOr<WriteRecord> DecodeWrite(std::string_view bytes) {
                      .start = head.start,
                      .overlaps_rollback = head.overlaps_rollback,
                      .expiry_ms = head.expiry_ms,
-                     .mutations_hash = head.mutations_hash};
+                     .mutations_hash = head.mutations_hash,
+                     .author = head.author};
   if (head.has_value) record.value = bytes.substr(parsed.head_bytes);
   return record;
 }
@@ -227,7 +237,7 @@ absl::StatusOr<std::string> EncodeLock(const LockRecord& record) {
     return InvalidArgumentError("lock record: {}", flaw);
   }
   std::string out;
-  PutFixed(out, VersionFor(record.mutations_hash));
+  PutFixed(out, VersionFor(record));
   PutFixed(out, record.kind);
   PutFixed(out, PutFlags(record.expiry_ms, record.short_value));
   PutFixed(out, record.start.bits());
@@ -235,6 +245,7 @@ absl::StatusOr<std::string> EncodeLock(const LockRecord& record) {
   PutFixed(out, record.min_commit.bits());
   PutFixed(out, record.txn_size);
   if (record.mutations_hash != 0) PutFixed(out, record.mutations_hash);
+  if (record.author != 0) PutFixed(out, record.author);
   PutFixed(out, static_cast<uint32_t>(record.primary.size()));
   out.append(record.primary);
   AppendPutFields(out, record.expiry_ms, record.short_value);
@@ -254,11 +265,12 @@ absl::StatusOr<LockRecord> DecodeLock(std::string_view bytes) {
                         TakeTimestamp(from, &record.start) && from.Fixed(&record.ttl_ms) &&
                         TakeTimestamp(from, &record.min_commit) && from.Fixed(&record.txn_size) &&
                         (bytes.front() == 1 || from.Fixed(&record.mutations_hash)) &&
+                        (bytes.front() < 3 || from.Fixed(&record.author)) &&
                         from.Fixed(&primary_size) && from.Bytes(primary_size, &primary) &&
                         TakePutFields(from, flags, &record.expiry_ms, &value_bytes) &&
                         from.Bytes(value_bytes.value_or(0), &value);
   if (!is_whole || !from.done() || (flags & ~kLockFlags) != 0 ||
-      static_cast<uint8_t>(bytes.front()) != VersionFor(record.mutations_hash)) {
+      static_cast<uint8_t>(bytes.front()) != VersionFor(record)) {
     return Malformed("lock", bytes);
   }
   record.primary = primary;

@@ -19,17 +19,22 @@
 namespace nokv::mvcc {
 
 // The highest record version that this program reads. Each record is written in the lowest version
-// that has all its fields. A mutations hash needs version 2 (README.md, "Formats").
-inline constexpr uint8_t kRecordVersion = 2;
+// that has all its fields. A mutations hash needs version 2, an author version 3 (README.md).
+inline constexpr uint8_t kRecordVersion = 3;
 inline constexpr size_t kShortValueBytesMax = 255;    // In a lock record.
 inline constexpr size_t kInlineValueBytesMax = 4096;  // In a write record.
 inline constexpr size_t kValueBytesMax = 64 << 20;    // Servers set a lower limit of their own.
 
-// Identifies a transaction. Two attempts with the same start and different mutations are two
-// transactions, and at most one of them commits.
+// Identifies a transaction. Two attempts with the same start and different mutations or authors
+// are two transactions, and at most one of them commits.
 struct TransactionName {
   Timestamp start = {};
   uint64_t mutations_hash = 0;  // 0: a one-phase write that `start` alone identifies.
+  uint64_t author = 0;          // Identifies the user. 0: not known.
+
+  // An unknown author matches all, because a transaction may span an upgrade, or the moment at
+  // which authentication is enabled. Then only some of its requests and records have the author.
+  bool MayBeBy(uint64_t other) const { return author == 0 || other == 0 || author == other; }
 
   bool operator==(const TransactionName&) const = default;
 };
@@ -58,6 +63,7 @@ struct WriteRecord {
   // For a put: the value. Unset if it is in the default family, at `start`.
   std::optional<std::string_view> value = {};
   uint64_t mutations_hash = 0;  // Only in the record of the primary key.
+  uint64_t author = 0;          // Only with a hash.
 
   bool operator==(const WriteRecord&) const = default;
 };
@@ -70,6 +76,7 @@ struct WriteHead {
   uint64_t expiry_ms = 0;
   bool has_value = false;  // For a put: the value is in the record.
   uint64_t mutations_hash = 0;
+  uint64_t author = 0;
 
   bool operator==(const WriteHead&) const = default;
 };
@@ -81,7 +88,7 @@ absl::StatusOr<std::string> EncodeWrite(const WriteRecord& record);
 // points into `bytes`.
 absl::StatusOr<WriteRecord> DecodeWrite(std::string_view bytes);
 
-inline constexpr size_t kWriteHeadBytesMax = 3 + 8 + 8 + 8 + 2;
+inline constexpr size_t kWriteHeadBytesMax = 3 + 8 + 8 + 8 + 8 + 2;
 
 // The size of a write record without its value, at most kWriteHeadBytesMax. 0 if `bytes` is not a
 // complete record.
@@ -106,6 +113,7 @@ struct LockRecord {
   uint64_t expiry_ms = 0;     // See WriteRecord.
   std::optional<std::string> short_value = {};
   uint64_t mutations_hash = 0;  // Hash of the transaction's mutations.
+  uint64_t author = 0;          // Only with a hash.
 
   // Whether a reader at `timestamp` must find out the status of the transaction before it can read.
   bool Blocks(Timestamp timestamp) const {
@@ -113,7 +121,8 @@ struct LockRecord {
   }
 
   bool IsOf(const TransactionName& transaction) const {
-    return start == transaction.start && mutations_hash == transaction.mutations_hash;
+    return start == transaction.start && mutations_hash == transaction.mutations_hash &&
+           transaction.MayBeBy(author);
   }
 
   // Whether the lock has expired at `now`, a timestamp from PD. The owner of an expired lock counts

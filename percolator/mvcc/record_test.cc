@@ -28,6 +28,7 @@ WriteRecord RandomWrite(Random& random, const std::string& value) {
     if (random.OneIn(2)) record.value = value;
   }
   if (random.OneIn(2)) record.mutations_hash = random.Next() | 1;
+  if (record.mutations_hash != 0 && random.OneIn(2)) record.author = random.Next() | 1;
   return record;
 }
 
@@ -40,6 +41,7 @@ LockRecord RandomLock(Random& random, const std::string& value) {
   if (random.OneIn(2)) record.min_commit = Timestamp(record.start.bits() + 1);
   record.txn_size = static_cast<uint32_t>(random.Next());
   if (random.OneIn(2)) record.mutations_hash = random.Next() | 1;
+  if (record.mutations_hash != 0 && random.OneIn(2)) record.author = random.Next() | 1;
   if (record.kind == LockKind::kPut) {
     if (random.OneIn(2)) record.expiry_ms = random.Next() | 1;
     if (random.OneIn(2)) record.short_value = value;
@@ -210,10 +212,21 @@ TEST_CASE("a record that is cut anywhere, or goes on, is damage", "[mvcc]") {
   REQUIRE(DecodeValue("").status().code() == Code::kDataLoss);
 }
 
+TEST_CASE("a record with an author has version 3, and needs a hash", "[mvcc][author]") {
+  REQUIRE(Hex(Unwrap(EncodeWrite({.start = Timestamp(7), .mutations_hash = 8, .author = 9}))) ==
+          "030110070000000000000008000000000000000900000000000000");
+  REQUIRE(Hex(Unwrap(EncodeLock(
+              {.primary = "p", .start = Timestamp(7), .mutations_hash = 8, .author = 9}))) ==
+          "0301000700000000000000" + std::string(32, '0') +
+              "080000000000000009000000000000000100000070");
+  REQUIRE_FALSE(EncodeWrite({.start = Ts(7), .author = 9}).ok());
+  REQUIRE_FALSE(EncodeLock({.primary = "p", .start = Ts(7), .author = 9}).ok());
+}
+
 TEST_CASE("a record of a newer version is refused as such, an unknown bit as damage", "[mvcc]") {
   std::string write = Unwrap(EncodeWrite({.start = Ts(7), .value = "v"}));
   std::string lock = Unwrap(EncodeLock({.primary = "p", .start = Ts(7)}));
-  write[0] = lock[0] = 3;
+  write[0] = lock[0] = kRecordVersion + 1;
   REQUIRE(DecodeWrite(write).status().code() == Code::kUnimplemented);
   REQUIRE(DecodeLock(lock).status().code() == Code::kUnimplemented);
   REQUIRE(DecodeValue("\x02value").status().code() == Code::kUnimplemented);
@@ -259,7 +272,8 @@ TEST_CASE("a head is the record without its value, and needs no more than its by
                          .overlaps_rollback = record.overlaps_rollback,
                          .expiry_ms = record.expiry_ms,
                          .has_value = record.value.has_value(),
-                         .mutations_hash = record.mutations_hash};
+                         .mutations_hash = record.mutations_hash,
+                         .author = record.author};
     const size_t head_bytes = WriteHeadBytes(bytes);
     REQUIRE(head_bytes == bytes.size() - record.value.value_or("").size());
     REQUIRE(head_bytes <= kWriteHeadBytesMax);

@@ -92,4 +92,13 @@ absl::StatusOr<StatusAnswer> EvaluateStatus(const Snapshot& snapshot,
   return RollBack(snapshot, question, nullptr);
 }
 
+absl::StatusOr<uint64_t> FindAuthor(const Snapshot& snapshot, std::string_view key,
+                                    Timestamp start) {
+  ASSIGN_OR_RETURN(const std::optional<LockRecord> lock, GetLock(snapshot, key));
+  if (lock.has_value() && lock->start == start) return lock->author;
+  uint64_t records = 0;
+  ASSIGN_OR_RETURN(const KeyPast past, LookBack(snapshot, key, start, Since::kConflicts, records));
+  return past.own_author;
+}
+
 }  // namespace nokv::mvcc

@@ -48,4 +48,8 @@ using StatusAnswer = std::variant<Alive, Committed, Ended, Missing>;
 absl::StatusOr<StatusAnswer> EvaluateStatus(const Snapshot& snapshot,
                                             const StatusQuestion& question);
 
+// Returns the author in the key's lock or commit record with this start, or 0.
+absl::StatusOr<uint64_t> FindAuthor(const Snapshot& snapshot, std::string_view key,
+                                    Timestamp start);
+
 }  // namespace nokv::mvcc

@@ -5,7 +5,7 @@ nokv_library(txn_service
           transaction_service.cc unary_calls.cc
           leader_hints.cc multiplex_stream.cc watch_calls.cc watch_hub.cc watch_pages.cc
   DEPS nokv::client nokv::net nokv::rpc nokv::users nokv::base
-  PRIVATE_DEPS PkgConfig::XXHASH)
+  PRIVATE_DEPS nokv::command_access PkgConfig::XXHASH)
 
 nokv_test(txn_service_test
   SOURCES multiplex_stream_test.cc operations_test.cc transaction_service_test.cc

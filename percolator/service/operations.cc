@@ -1,5 +1,6 @@
 #include "percolator/service/operations.h"
 
+#include "lib/auth/access/command_access.h"
 #include "percolator/mvcc/key_codec.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/requests.h"
@@ -307,6 +308,7 @@ void Commit(client::Client& client, v1::CommitRequest request, const Context& co
   client::CommitRequest commit{
       .turn_owner = owner, .timeout = context.timeout, .turn = *std::move(turn)};
   commit.finish_timeout = kCommitFinishTime;
+  if (!context.user.empty()) commit.author = access::AuthorOf(context.user);
   commit.will_take_turn = request.will_take_turn();
   // `done` owns the call's memory, and the commit may go on after its answer.
   commit.memory = std::make_shared<client::Done<v1::CommitResponse>>(done);

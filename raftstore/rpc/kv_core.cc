@@ -8,6 +8,7 @@
 namespace nokv::rpc {
 
 void KvCore::Submit(const net::Pass& pass, kv::v1::Command command, KvDone done) {
+  access::SetAuthor(pass.caller(), command);
   if (!command.has_changes() || pass.caller().is_node()) {
     return handler.Submit(std::move(command), std::move(done));
   }

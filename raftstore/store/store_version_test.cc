@@ -28,6 +28,42 @@ TEST_CASE("a store takes the version from PD, and starts with it without PD",
   REQUIRE(VersionOf(cluster, 1) == kClusterVersionMax);
 }
 
+TEST_CASE("records get an author only when all stores can read it", "[store][version][author]") {
+  const bool has_authors = GENERATE(false, true);
+  const int kind = GENERATE(0, 1, 2);  // A lock, a commit in one phase, a blind write.
+  TestCluster cluster({TestCluster::Region(1, "", "")}, {},
+                      kAuthorsVersion - (has_authors ? 0 : 1));
+  const StoreId leader = cluster.Leader();
+  const auto run = [&](const kv::v1::Command& command) {
+    const ReplyPtr reply = cluster.Submit(leader, command);
+    cluster.Settle();
+    return reply->result();
+  };
+  kv::v1::Command write = cluster.PutCommand(leader, "a", "v", cluster.GetTimestamp());
+  kv::v1::PrewriteRequest& prewrite = *write.mutable_prewrite();
+  prewrite.set_primary_key("a");
+  prewrite.set_mutations_hash(7);
+  prewrite.set_is_one_phase(kind > 0);
+  prewrite.set_is_blind(kind == 2);
+  for (const uint64_t author : {5U, 5U, 0U, 6U}) {
+    prewrite.mutable_context()->set_author(author);
+    REQUIRE(run(write).prewrite().has_done() == (author != 6 || !has_authors || kind == 2));
+  }
+
+  kv::v1::Command question;
+  kv::v1::CheckTxnStatusRequest& status = *question.mutable_check_txn_status();
+  *status.mutable_context() = cluster.ContextFor(leader);
+  status.set_primary_key("a");
+  status.set_start_ts(prewrite.start_ts());
+  for (const uint64_t hash : {7U, 8U}) {
+    status.set_mutations_hash(hash);
+    status.set_required_author(6);
+    REQUIRE(run(question).has_denied() == has_authors);
+    status.set_required_author(5);
+    REQUIRE(run(question).has_denied() == (has_authors && kind == 2));
+  }
+}
+
 TEST_CASE("a store uses a new version only when it is durable", "[store][version]") {
   TestCluster cluster;
   // Restore the directory of store 1 from before the rise of the cluster version.

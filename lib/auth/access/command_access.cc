@@ -1,5 +1,7 @@
 #include "lib/auth/access/command_access.h"
 
+#include <array>
+#include <openssl/sha.h>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,7 +48,7 @@ absl::Status CheckWriteKeys(const Caller& caller, const Request& request) {
   return absl::OkStatus();
 }
 
-// These commands touch only locks with the request's hash, which users learn from nobody else.
+// These commands touch only locks with the request's hash and author.
 template <typename Request>
 absl::Status CheckOwnLocks(const Caller& caller, const Request& request) {
   if (request.mutations_hash() == 0) {
@@ -182,6 +184,7 @@ absl::Status CheckWithContext(const Caller& caller, const Request& request) {
 void HideLock(errors::v1::Locked& lock) {
   lock.clear_primary_key();
   lock.clear_mutations_hash();
+  lock.clear_author();
   lock.set_is_hidden(true);
 }
 
@@ -299,6 +302,36 @@ absl::Status CheckCommand(const Caller& caller, const Command& command) {
       break;
   }
   return NotForUsers(caller, "send a command that this program doesn't know");
+}
+
+uint64_t AuthorOf(std::string_view name) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
+  SHA256(reinterpret_cast<const unsigned char*>(name.data()), name.size(), digest.data());
+  uint64_t author = 0;
+  for (size_t i = 0; i < sizeof(author); ++i) author = author << 8 | digest[i];
+  return author | uint64_t{1} << 63;
+}
+
+void SetAuthor(const Caller& caller, Command& command) {
+  if (caller.account() == nullptr) return;  // A node names the user for whom it acts.
+  const std::string& name = caller.account()->user.name;
+  const auto set = [&](auto* request) {
+    if (caller.is_restricted() || request->context().author() == 0) {
+      request->mutable_context()->set_author(AuthorOf(name));
+    }
+  };
+  // These two tell a client whether its own transaction is committed.
+  if (command.prewrite().mutations_hash() != 0) set(command.mutable_prewrite());
+  if (command.has_batch_rollback()) set(command.mutable_batch_rollback());
+  if (!caller.is_restricted()) return;  // An administrator also ends the locks of others.
+  if (command.has_commit()) set(command.mutable_commit());
+  if (command.has_resolve_lock()) set(command.mutable_resolve_lock());
+  if (command.has_txn_heart_beat()) set(command.mutable_txn_heart_beat());
+  // The caller may have met a foreign lock before authentication was enabled. With the caller as
+  // its author, that transaction would seem to be rolled back.
+  if (command.check_txn_status().mutations_hash() != 0) {
+    command.mutable_check_txn_status()->set_required_author(AuthorOf(name));
+  }
 }
 
 void HideFrom(const Caller& caller, CommandResult& result) {

@@ -126,8 +126,29 @@ TEST_CASE("a reader of all keys may name no range that ends among the system's k
   CHECK_FALSE(may(R"(check_reads {ranges {end_key: '\xffv'}})"));
 }
 
+TEST_CASE("only administrators and nodes can name another author", "[access][author]") {
+  REQUIRE(AuthorOf("alice") == 0xabd806c97f0e00af);  // Records store this number.
+  const auto admin = users::Caller::Of(std::make_shared<const users::Account>(
+      users::User{.name = "alice", .is_administrator = true}));
+  const auto gets_author = [](const users::Caller& caller, const std::string& name, int named) {
+    auto command = FromText<kv::v1::Command>(
+        fmt::format("{} {{mutations_hash: 7 context {{author: {}}}}}", name, named));
+    SetAuthor(caller, command);
+    return command.DebugString().find(std::to_string(AuthorOf("alice"))) != std::string::npos;
+  };
+  for (const std::string name : {"prewrite", "batch_rollback", "commit", "resolve_lock",
+                                 "txn_heart_beat", "check_txn_status"}) {
+    CAPTURE(name);
+    CHECK(gets_author(Alice(), name, 0));
+    CHECK(gets_author(Alice(), name, 5));
+    CHECK(gets_author(admin, name, 0) == (name == "prewrite" || name == "batch_rollback"));
+    CHECK_FALSE(gets_author(admin, name, 5));
+    CHECK_FALSE(gets_author(users::Caller::Node(), name, 0));
+  }
+}
+
 TEST_CASE("no result tells a user about keys of others", "[access]") {
-  const std::string locked = "{locked {primary_key: 'SECRET' mutations_hash: 4711}}";
+  const std::string locked = "{locked {primary_key: 'SECRET' mutations_hash: 4711 author: 4711}}";
   std::vector<std::string> texts = {"unknown {message: 'SECRET'}",
                                     "prewrite {key_errors {errors " + locked + "}}",
                                     "check_txn_status {region_error {message: 'SECRET'}}",

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "percolator/client/calls/region_call.h"
+#include "percolator/mvcc/record.h"
 
 #include <functional>
 #include <string>
@@ -21,5 +22,13 @@ struct KeyCommand {
 // failure is Unknown if the command is a write and an attempt got no reply.
 void Send(Core& core, KeyCommand command,
           std::function<void(absl::StatusOr<kv::v1::CommandResult>)> done);
+
+// Names the transaction that a request of kv.proto is about.
+template <typename Request>
+void SetTransaction(const mvcc::TransactionName& transaction, Request& request) {
+  request.set_start_ts(transaction.start.bits());
+  request.set_mutations_hash(transaction.mutations_hash);
+  request.mutable_context()->set_author(transaction.author);
+}
 
 }  // namespace nokv::client

@@ -55,8 +55,7 @@ class LockCleaner::Call final : public PartedCall {
 
   template <typename Request>
   void Fill(size_t begin, size_t end, Request& request) const {
-    request.set_start_ts(cleaning_.transaction.start.bits());
-    request.set_mutations_hash(cleaning_.transaction.mutations_hash);
+    SetTransaction(cleaning_.transaction, request);
     request.set_commit_ts(cleaning_.commit.bits());
     for (size_t i = begin; i < end; ++i) request.add_keys(cleaning_.keys[i]);
   }
@@ -110,8 +109,7 @@ void LockCleaner::SendRegion(const MetLock& lock, mvcc::Timestamp commit, uint64
       .command = {},
       .what = fmt::format("cleaning after transaction {}", lock.transaction.start.bits())};
   kv::v1::ResolveLockRequest& request = *call.command.mutable_resolve_lock();
-  request.set_start_ts(lock.transaction.start.bits());
-  request.set_mutations_hash(lock.transaction.mutations_hash);
+  SetTransaction(lock.transaction, request);
   request.set_primary_key(lock.primary);
   request.set_commit_ts(commit.bits());
   Send(core_, std::move(call), [=, this](const absl::StatusOr<kv::v1::CommandResult>& result) {

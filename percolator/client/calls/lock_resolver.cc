@@ -165,8 +165,7 @@ void LockResolver::Resolve(const MetLock& lock, const OtherStatus& status, bool 
       .command = {},
       .what = fmt::format("removal of a lock of transaction {}", lock.transaction.start.bits())};
   kv::v1::ResolveLockRequest& request = *call.command.mutable_resolve_lock();
-  request.set_start_ts(lock.transaction.start.bits());
-  request.set_mutations_hash(lock.transaction.mutations_hash);
+  SetTransaction(lock.transaction, request);
   request.set_commit_ts(status.commit.bits());
   if (is_of_many_keys && lock.txn_size > 1) {
     request.set_primary_key(lock.primary);

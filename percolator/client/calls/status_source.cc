@@ -43,7 +43,8 @@ MetLock::MetLock(const errors::v1::KeyError& error)
     : key(error.key()),
       primary(error.locked().primary_key()),
       transaction{.start = mvcc::Timestamp(error.locked().start_ts()),
-                  .mutations_hash = error.locked().mutations_hash()},
+                  .mutations_hash = error.locked().mutations_hash(),
+                  .author = error.locked().author()},
       ttl_ms(error.locked().ttl_ms()),
       txn_size(error.locked().txn_size()),
       tag(error.locked().tag()),
@@ -90,8 +91,7 @@ void StatusSource::AskPrimary(uint64_t id, mvcc::Timestamp now) {
                   .what = fmt::format("status of transaction {}", name.start.bits())};
   kv::v1::CheckTxnStatusRequest& request = *call.command.mutable_check_txn_status();
   request.set_primary_key(question.lock.primary);
-  request.set_start_ts(name.start.bits());
-  request.set_mutations_hash(name.mutations_hash);
+  SetTransaction(name, request);
   request.set_caller_start_ts(question.reader.bits());
   request.set_current_ts(now.bits());
   // Ask for the rollback of a missing transaction only if the lock has expired. Before that, the

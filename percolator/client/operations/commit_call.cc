@@ -80,7 +80,8 @@ CommitCall::CommitCall(Core& core, CommitRequest request, uint64_t mutations_has
     : PartedCall(core, {.keys = request.mutations.size(),
                         .deadline_nanos = core.environment.DeadlineAfter(request.timeout)}),
       request_(std::move(request)),
-      transaction_{.start = request_.start, .mutations_hash = mutations_hash},
+      transaction_{
+          .start = request_.start, .mutations_hash = mutations_hash, .author = request_.author},
       bytes_(BytesOfCommit(request_)),
       done_(std::move(done)) {}
 
@@ -142,8 +143,7 @@ void CommitCall::Build(size_t begin, size_t end, kv::v1::Command* command) {
   kv::v1::PrewriteRequest& request = *command->mutable_prewrite();
   for (size_t i = begin; i < end; ++i) Fill(request_.mutations[i], *request.add_mutations());
   request.set_primary_key(primary());
-  request.set_start_ts(transaction_.start.bits());
-  request.set_mutations_hash(transaction_.mutations_hash);
+  SetTransaction(transaction_, request);
   request.set_lock_ttl_ms(LockTtlMs());
   request.set_txn_size(request_.mutations.size());
   request.set_turn_owner(request_.turn_owner);
@@ -312,8 +312,7 @@ void CommitCall::KeepAlive() {
                     .what = Describe()};
     kv::v1::TxnHeartBeatRequest& request = *call.command.mutable_txn_heart_beat();
     request.set_primary_key(primary());
-    request.set_start_ts(transaction_.start.bits());
-    request.set_mutations_hash(transaction_.mutations_hash);
+    SetTransaction(transaction_, request);
     request.set_ttl_ms(LockTtlMs());
     // If the lock is gone, the commit finds out why.
     Send(core_, std::move(call), [](const absl::StatusOr<kv::v1::CommandResult>&) {});

@@ -45,8 +45,7 @@ class CommitCall::PrimaryCommit final : public RegionCall {
     for (keys_ = 0; keys_ < end && Contains(region, whole_->KeyAt(keys_)); ++keys_) {
       request.add_keys(whole_->request_.mutations[keys_].key);
     }
-    request.set_start_ts(whole_->transaction_.start.bits());
-    request.set_mutations_hash(whole_->transaction_.mutations_hash);
+    SetTransaction(whole_->transaction_, request);
     request.set_commit_ts(commit_.bits());
     request.set_is_exact(whole_->checks_reads());
     if (!whole_->request_.keeps_turn) request.set_turn_owner(whole_->request_.turn_owner);
@@ -139,8 +138,7 @@ void CommitCall::SendRollback(uint64_t deadline_nanos, Done<kv::v1::CommandResul
   kv::v1::BatchRollbackRequest& request = *call.command.mutable_batch_rollback();
   request.add_keys(primary());
   request.set_primary_key(primary());
-  request.set_start_ts(transaction_.start.bits());
-  request.set_mutations_hash(transaction_.mutations_hash);
+  SetTransaction(transaction_, request);
   Send(core_, std::move(call), std::move(done));
 }
 

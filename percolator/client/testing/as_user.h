@@ -33,6 +33,7 @@ class AsUser final : public KvNetwork, public pd::PdClient {
       ++denials;
       return inner_.executor.Submit(Priority::kHigh, [=] { done(access::DeniedResult(refusal)); });
     }
+    access::SetAuthor(caller, command);
     KvNetwork::Done hide = [admitted = caller, done](absl::StatusOr<kv::v1::CommandResult> result) {
       if (result.ok()) access::HideFrom(admitted, *result);
       done(std::move(result));

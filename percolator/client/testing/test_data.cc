@@ -31,7 +31,9 @@ using test_messages::Refusal;
 
 template <typename Request>
 mvcc::TransactionName NameOf(const Request& request) {
-  return {.start = Timestamp(request.start_ts()), .mutations_hash = request.mutations_hash()};
+  return {.start = Timestamp(request.start_ts()),
+          .mutations_hash = request.mutations_hash(),
+          .author = request.context().author()};
 }
 
 template <typename Request>
@@ -229,7 +231,8 @@ kv::v1::PrewriteResponse TestData::OnePhase(const kv::v1::PrewriteRequest& reque
       .is_blind = request.is_blind(),
       .mutations = MutationsOf(request),
       .mutations_hash = hash,
-      .primary = hash == 0 ? std::string_view() : std::string_view(request.primary_key())};
+      .primary = hash == 0 ? std::string_view() : std::string_view(request.primary_key()),
+      .author = request.context().author()};
   const mvcc::OnePhaseAnswer answer = Unwrap(mvcc::CheckOnePhase(store, write));
   kv::v1::PrewriteResponse response;
   kv::v1::PrewriteDone done;

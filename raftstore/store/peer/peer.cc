@@ -256,6 +256,7 @@ void Peer::Submit(std::unique_ptr<Pending> pending) {
         command, ClusterVersionTooLow(shared_.cluster_version, kTransactionsVersion)));
     return;
   }
+  ChooseAuthor(pending->command, shared_.cluster_version);
   if (absl::Status locks = shared_.locks.CheckComplete(core_.region); !locks.ok()) {
     return pending->Answer(std::move(locks));
   }

@@ -229,6 +229,7 @@ KeyError Locked(const mvcc::Blocked& blocked) {
   locked.set_min_commit_ts(blocked.lock.min_commit.bits());
   locked.set_txn_size(blocked.lock.txn_size);
   locked.set_mutations_hash(blocked.lock.mutations_hash);
+  locked.set_author(blocked.lock.author);
   locked.set_tag(mvcc::TagOf(blocked.lock));
   return error;
 }

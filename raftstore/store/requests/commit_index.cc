@@ -50,6 +50,7 @@ absl::StatusOr<mvcc::KeyPast> CommitIndex::LookBack(const mvcc::Snapshot& snapsh
   if (version.has_value() && version->commit.bits() == own->second) {
     past.own_commit = version->commit;
     past.own_hash = version->write.mutations_hash;
+    past.own_author = version->write.author;
   }
   return past;
 }

@@ -81,7 +81,7 @@ void TakeBackForgotten(const Command& command, const RegionMeta& region, Evaluat
     if (has_no_trace && request.start_ts() < region.gc_limit_ts) {
       forget(&response, request.keys(0), request.start_ts());
     }
-  } else if (command.has_check_txn_status()) {
+  } else if (evaluated.answer.has_check_txn_status()) {
     const kv::v1::CheckTxnStatusRequest& request = command.check_txn_status();
     kv::v1::CheckTxnStatusResponse& response = *evaluated.answer.mutable_check_txn_status();
     const bool was_found = RemovesLock(evaluated) || !response.rolled_back().by_this_request();

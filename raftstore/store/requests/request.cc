@@ -291,7 +291,8 @@ std::variant<mvcc::OnePhase, RegionError> ReadWrite(const kv::v1::PrewriteReques
                        .mutations_hash = request.mutations_hash(),
                        .primary = request.mutations_hash() == 0
                                       ? std::string_view()
-                                      : std::string_view(request.primary_key())};
+                                      : std::string_view(request.primary_key()),
+                       .author = request.context().author()};
   const absl::Status status = mvcc::CheckRequest(write, OwnerOf(request.context()));
   if (!status.ok()) return Malformed(status);
   return write;

@@ -1,5 +1,6 @@
 #include "raftstore/store/requests/txn_commands.h"
 
+#include "engine/base/cluster_version.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
 #include "percolator/mvcc/prewrite.h"
@@ -20,9 +21,15 @@ using mvcc::TransactionName;
 constexpr int kResolvedKeysMax = 512;
 constexpr size_t kLocksSeenMax = 1 << 20;  // Locks that a search for one transaction may read.
 
+// The author of all blind writes, which any user may repeat. It differs from each user's, so that
+// a write with a chosen ID and hash can't pass for the commit of a primary key.
+constexpr uint64_t kBlindAuthor = 1;
+
 template <typename Request>
 TransactionName NameOf(const Request& request) {
-  return {.start = Timestamp(request.start_ts()), .mutations_hash = request.mutations_hash()};
+  return {.start = Timestamp(request.start_ts()),
+          .mutations_hash = request.mutations_hash(),
+          .author = request.context().author()};
 }
 
 template <typename Request>
@@ -237,6 +244,17 @@ absl::StatusOr<Evaluated> Resolve(const Command& command, const mvcc::Snapshot& 
 
 absl::StatusOr<Evaluated> Status(const Command& command, const mvcc::Snapshot& snapshot) {
   const kv::v1::CheckTxnStatusRequest& request = command.check_txn_status();
+  Evaluated evaluated;
+  if (request.required_author() != 0) {
+    ASSIGN_OR_RETURN(const uint64_t author, mvcc::FindAuthor(snapshot, request.primary_key(),
+                                                             Timestamp(request.start_ts())));
+    if (author != 0 && author != request.required_author()) {
+      evaluated.answer.mutable_denied()->set_is_signed_in(true);
+      evaluated.answer.mutable_denied()->set_message(
+          "the transaction belongs to another user; leave mutations_hash 0, or use KvSettleLock");
+      return evaluated;
+    }
+  }
   ASSIGN_OR_RETURN(
       mvcc::StatusAnswer answer,
       mvcc::EvaluateStatus(snapshot, {.primary = request.primary_key(),
@@ -245,7 +263,6 @@ absl::StatusOr<Evaluated> Status(const Command& command, const mvcc::Snapshot& s
                                       .current = Timestamp(request.current_ts()),
                                       .rolls_back_missing = request.rollback_if_missing(),
                                       .must_end = request.must_end()}));
-  Evaluated evaluated;
   kv::v1::CheckTxnStatusResponse& response = *evaluated.answer.mutable_check_txn_status();
   if (auto* alive = std::get_if<mvcc::Alive>(&answer)) {
     evaluated.changes = std::move(alive->changes);
@@ -355,6 +372,16 @@ absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command, const mvcc:
       return Status(command, snapshot);
     default:
       return Heartbeat(command, snapshot);
+  }
+}
+
+void ChooseAuthor(Command& command, uint32_t cluster_version) {
+  if (!command.has_prewrite()) return;
+  kv::v1::PrewriteRequest& request = *command.mutable_prewrite();
+  if (cluster_version < kAuthorsVersion) {
+    request.mutable_context()->clear_author();
+  } else if (request.is_blind() && request.is_one_phase()) {
+    request.mutable_context()->set_author(kBlindAuthor);
   }
 }
 

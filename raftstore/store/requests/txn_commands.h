@@ -45,4 +45,7 @@ struct Evaluated {
 absl::StatusOr<Evaluated> EvaluateTxnCommand(const Command& command, const mvcc::Snapshot& snapshot,
                                              mvcc::Timestamp floor);
 
+// Decides which author the records of a prewrite get. Leaves other commands as they are.
+void ChooseAuthor(Command& command, uint32_t cluster_version);
+
 }  // namespace nokv::store

@@ -278,6 +278,9 @@ class Permissions(unittest.TestCase):
             ("resolve_lock", {**mine, "mutations_hash": 1}),
             ("resolve_lock", {"start_ts": start_ts, "mutations_hash": 1}),
             ("batch_rollback", {**mine, "mutations_hash": 1}),
+            ("commit", {**mine, "commit_ts": now, "mutations_hash": HASH}),
+            ("resolve_lock", {**mine, "mutations_hash": HASH}),
+            ("batch_rollback", {**mine, "mutations_hash": HASH}),
             ("check_txn_status", {"primary_key": key, "start_ts": start_ts, "must_end": True}),
             ("settle_lock", {"key": key, "start_ts": start_ts, "caller_start_ts": 2**63}),
             ("settle_lock", {"key": key, "start_ts": start_ts, "caller_start_ts": now}))]
@@ -293,6 +296,14 @@ class Permissions(unittest.TestCase):
         self.assertNotIn(key.decode(), self.scan_with_library())
         self.commit_primary(primary, start_ts)
         self.assertEqual(self.get_with_library(self.rita, key.decode()), "new")
+
+    def test_only_its_user_repeats_a_commit_at_any_store(self):
+        start_ts = self.store(self.alice).begin()
+        mutations = [put("m/4repeat", "1"), put("m/6repeat", "2")]
+        answers = [self.store(self.alice, number).commit(start_ts, mutations) for number in (1, 2)]
+        self.assertEqual(answers[0], answers[1])
+        self.assert_refused("INVALID_ARGUMENT", "OTHER_MUTATIONS",
+                            self.store(self.cluster.admin).commit, start_ts, mutations)
 
     def test_a_dead_clients_locks_stop_no_user(self):
         self.lock(b"b-SECRET-read", b"m/6read", 1)
