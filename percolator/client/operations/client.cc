@@ -232,10 +232,11 @@ absl::Status StatusOf(const errors::v1::KeyError& error) {
                                                key, error.snapshot_too_old().read_ts(),
                                                error.snapshot_too_old().safe_point_ts()));
     case KeyError::kOtherMutations:
-      return WithCause(Cause::kOtherMutations,
-                       InvalidArgumentError("key {}: start timestamp {} was already used for other "
-                                            "mutations; begin a new transaction",
-                                            key, error.other_mutations().start_ts()));
+      return WithCause(
+          Cause::kOtherMutations,
+          InvalidArgumentError("key {}: start timestamp {} was already used for other "
+                               "mutations, or by another user; begin a new transaction",
+                               key, error.other_mutations().start_ts()));
     case KeyError::kOutcomeForgotten:
       return WithCause(
           Cause::kOutcomeForgotten,
