@@ -74,7 +74,7 @@ func (c command) answer(tx *nokv.Tx) (result any) {
 	ctx, cancel := context.Background(), context.CancelFunc(nil)
 	if c.Timeout > 0 {
 		ctx, cancel = context.WithTimeout(ctx, c.Timeout*time.Millisecond)
-		time.AfterFunc(time.Hour, cancel)
+		time.AfterFunc(c.Timeout*time.Millisecond+time.Minute, cancel) // Never before the deadline.
 	} else if c.Cancel > 0 {
 		ctx, cancel = context.WithCancel(ctx)
 		time.AfterFunc(c.Cancel*time.Millisecond, cancel)
