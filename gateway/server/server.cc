@@ -355,7 +355,9 @@ bool Server::Admit(Arrival& arrival) {
       endpoint != command::Endpoint::kSentinel && IsOutsider(options_, peer_address, arrival);
   if (is_outsider && !outsider_refusal_.empty()) {
     SendRefusal(arrival, outsider_refusal_);
-    NoteRefusal("other machines need a password (nokv auth enable, --requirepass-file)");
+    NoteRefusal(host_.access.user_set == nullptr
+                    ? "other machines must wait until the users have been read from PD"
+                    : "other machines need a password (nokv auth enable, --requirepass-file)");
     return false;
   }
   net::SetSocketOption(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
