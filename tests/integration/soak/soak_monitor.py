@@ -2,12 +2,14 @@
 
 import collections
 import contextlib
+import itertools
 import json
 import math
 import os
 import pathlib
 import re
 import signal
+import statistics
 import threading
 import time
 
@@ -112,21 +114,20 @@ class Monitor:
 def draw(samples, findings, title, path):
     from matplotlib.figure import Figure  # It needs much memory, so it is loaded after the run.
     figure = Figure(figsize=(11, 12), layout="constrained")
-    figure.suptitle(f"{title}\nDots and green bands: between faults. Red lines: findings.")
+    figure.suptitle(f"{title}\nDots: medians between faults. Vertical red lines: findings.")
     minutes = [sample["at"] / 60 for sample in samples]
     names = sorted({name for sample in samples for name in sample})
+    calms = [list(group) for is_calm, group in itertools.groupby(samples, lambda sample: sample["is_calm"]) if is_calm]
     colours = {}
     for axes, (kind, label) in zip(figure.subplots(len(PANELS), sharex=True), PANELS.items()):
         for name in (name for name in names if name.startswith(kind + "/")):
             whose, is_speed = name.partition("/")[2], kind in ("rate", "p99")
             colour = colours.setdefault(whose, COLOURS[len(colours) % len(COLOURS)])
-            axes.plot(minutes, [sample.get(name, math.nan) for sample in samples], color=colour, linewidth=1,
-                      alpha=0.3 if is_speed else 1, label=None if is_speed else whose)
+            axes.plot(minutes, [sample.get(name, math.nan) for sample in samples], color=colour, linewidth=0.7,
+                      alpha=0.2 if is_speed else 1, label=None if is_speed else whose)
             if is_speed:
-                axes.plot(minutes, [sample.get(name, math.nan) if sample["is_calm"] else math.nan for sample in samples],
-                          ".", color=colour, markersize=4, label=whose)
-        axes.fill_between(minutes, 0, 1, where=[sample["is_calm"] for sample in samples], color="green", alpha=0.1,
-                          linewidth=0, transform=axes.get_xaxis_transform())
+                medians = [statistics.median([each[name] for each in calm if name in each] or [math.nan]) for calm in calms]
+                axes.plot([calm[0]["at"] / 60 for calm in calms], medians, ".", color=colour, zorder=3, label=whose)
         for finding in findings:
             axes.axvline(min(finding.at / 60, minutes[-1]), color="red", linewidth=0.8)
         axes.set(ylabel=label, xlim=(0, minutes[-1]), **({"yscale": "log"} if kind == "p99" else {"ylim": (0, None)}))
