@@ -14,7 +14,7 @@ import struct
 import subprocess
 
 from harness import cluster_case, follow_case, npm_packages, port_forward, redis_server
-from harness.daemons import free_port
+from harness.daemons import free_port, listens
 from harness.follow_case import PATIENCE, read, wait_until
 from harness.redis_server import bulk, encode
 from harness.secured_cluster import Authority, Caller, SecuredCluster, SecuredDatabase
@@ -258,6 +258,15 @@ class OtherMachines(Case):
         self.assertEqual(local.ask("ACL", "SETUSER", "default", "nopass"), OK)
         self.assertEqual(self.ask(waiting, "GET", "k"), b"")
         self.assertIn(b"-DENIED", self.outsider().recv(1000))
+
+    def test_a_gateway_that_waits_for_pd_does_not_ask_for_a_password(self):
+        gateway = self.db.gateway
+        gateway.kill()
+        gateway.command[1:3] = "--pd-addr", f"127.0.0.1:{free_port()}"
+        gateway.start()
+        wait_until("the gateway listens", lambda: listens(self.db.port))
+        self.assertRegex(self.outsider().recv(1000), b"^-DENIED .*try again later")
+        wait_until("the log has the reason", lambda: "until the users have been read" in gateway.end_of_log())
 
 
 class Cluster(Case):
