@@ -61,13 +61,11 @@ absl::StatusOr<absl::Duration> BackUpIfDue(const BackupFlags& flags, absl::Durat
     const absl::Duration now = absl::Milliseconds(now_ts.millis());
     const uint64_t base_ts = bases.back().timestamp;
     const absl::Duration left = absl::Milliseconds(pd::PhysicalMs(base_ts)) + period - now;
-    if (left > absl::ZeroDuration()) {
-      if (now < scrub.due || !ScrubSegments(timeline, base_ts, calls.progress(), scrub)) {
-        return std::min(left, kChainCheckPeriod);
-      }
+    if (now >= scrub.due && ScrubSegments(timeline, base_ts, calls.progress(), scrub)) {
       scrub.due = now + std::max(period / kScrubsPerFullBackup, kChainCheckPeriod);
-      return absl::ZeroDuration();
     }
+    if (base_ts <= scrub.damaged_ts) return absl::ZeroDuration();
+    if (left > absl::ZeroDuration()) return std::min(left, kChainCheckPeriod);
   }
   RETURN_IF_ERROR(RunBackupCreate(flags));
   std::fflush(stdout);
