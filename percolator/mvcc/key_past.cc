@@ -48,7 +48,9 @@ absl::StatusOr<KeyPast> LookBack(const Snapshot& snapshot, std::string_view key,
     const Timestamp at = (*version)->commit;
     const WriteHead& write = (*version)->write;
     if (at < start) break;
-    if (records > kLookBackRecordsMax) {
+    // With kConflicts, only rollback records are passed. They must not make a transaction's status
+    // unknown, or its locks would stay for ever.
+    if (since == Since::kAnything && records > kLookBackRecordsMax) {
       return FailedPreconditionError(
           "more than {} records up to key {} are newer than the transaction with start timestamp "
           "{}, so it is not known whether it was committed; read the keys to find out",

@@ -74,7 +74,7 @@ enum class Since : uint8_t {
 };
 
 // Finds the transaction's own record and newer commits. `records` counts the records read for all
-// keys of the transaction. FailedPrecondition if there are more than 65,536 records: then it is
+// keys of the transaction. With kAnything, FailedPrecondition above 65,536 records: then it is
 // unknown whether the transaction has committed.
 absl::StatusOr<KeyPast> LookBack(const Snapshot& snapshot, std::string_view key, Timestamp start,
                                  Since since, uint64_t& records);

@@ -221,6 +221,15 @@ TEST_CASE("a start with too much behind it is not looked up", "[mvcc]") {
   REQUIRE(Check(store, write) == "clear");
 }
 
+TEST_CASE("no number of later rollbacks hides a commit", "[mvcc]") {
+  TestStore store;
+  store.Put("k", 10, 20, "v");
+  for (uint64_t start = 30; start < 66'000; ++start) RollBack(store, "k", start);
+  uint64_t records = 0;
+  REQUIRE(Unwrap(LookBack(store, "k", Ts(10), Since::kConflicts, records)).own_commit == Ts(20));
+  REQUIRE(records > 65'536);
+}
+
 TEST_CASE("requests are checked for what can't be written", "[mvcc]") {
   const auto check = [](const OnePhase& write, KeyOwner owner = KeyOwner::kClient) {
     return CheckRequest(write, owner).code();
