@@ -1,5 +1,7 @@
 #include "lib/auth/access/command_access.h"
 
+#include "lib/auth/users/author.h"
+
 #include <array>
 #include <openssl/sha.h>
 #include <string>
@@ -315,14 +317,14 @@ uint64_t AuthorOf(std::string_view name) {
 void SetAuthor(const Caller& caller, Command& command) {
   if (caller.account() == nullptr) return;  // A node names the user for whom it acts.
   const std::string& name = caller.account()->user.name;
-  const auto set = [&](auto* request) {
-    if (caller.is_restricted() || request->context().author() == 0) {
+  const auto set = [&](auto* request, uint64_t own = 0) {
+    if (caller.is_restricted() || request->context().author() == own) {
       request->mutable_context()->set_author(AuthorOf(name));
     }
   };
   // These two tell a client whether its own transaction is committed.
   if (command.prewrite().mutations_hash() != 0) set(command.mutable_prewrite());
-  if (command.has_batch_rollback()) set(command.mutable_batch_rollback());
+  if (command.has_batch_rollback()) set(command.mutable_batch_rollback(), users::kCallerAsAuthor);
   if (!caller.is_restricted()) return;  // An administrator also ends the locks of others.
   if (command.has_commit()) set(command.mutable_commit());
   if (command.has_resolve_lock()) set(command.mutable_resolve_lock());

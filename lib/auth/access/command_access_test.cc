@@ -141,7 +141,8 @@ TEST_CASE("only administrators and nodes can name another author", "[access][aut
     CAPTURE(name);
     CHECK(gets_author(Alice(), name, 0));
     CHECK(gets_author(Alice(), name, 5));
-    CHECK(gets_author(admin, name, 0) == (name == "prewrite" || name == "batch_rollback"));
+    CHECK(gets_author(admin, name, 0) == (name == "prewrite"));
+    CHECK(gets_author(admin, name, 2) == (name == "batch_rollback"));
     CHECK_FALSE(gets_author(admin, name, 5));
     CHECK_FALSE(gets_author(users::Caller::Node(), name, 0));
   }

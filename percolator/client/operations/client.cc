@@ -235,7 +235,8 @@ absl::Status StatusOf(const errors::v1::KeyError& error) {
       return WithCause(
           Cause::kOtherMutations,
           InvalidArgumentError("key {}: start timestamp {} was already used for other "
-                               "mutations, or by another user; begin a new transaction",
+                               "mutations, or by another user; ask for its status before you "
+                               "begin a new transaction",
                                key, error.other_mutations().start_ts()));
     case KeyError::kOutcomeForgotten:
       return WithCause(

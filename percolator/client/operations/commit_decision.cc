@@ -1,4 +1,5 @@
 // Decides a prewritten transaction: commits or rolls back its primary key.
+#include "lib/auth/users/author.h"
 #include "percolator/client/calls/key_call.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
@@ -139,6 +140,7 @@ void CommitCall::SendRollback(uint64_t deadline_nanos, Done<kv::v1::CommandResul
   request.add_keys(primary());
   request.set_primary_key(primary());
   SetTransaction(transaction_, request);
+  if (transaction_.author == 0) request.mutable_context()->set_author(users::kCallerAsAuthor);
   Send(core_, std::move(call), std::move(done));
 }
 

@@ -1,5 +1,6 @@
 #include "percolator/client/testing/test_data.h"
 
+#include "lib/auth/users/author.h"
 #include "percolator/client/testing/test_messages.h"
 #include "percolator/mvcc/check_reads.h"
 #include "percolator/mvcc/commit.h"
@@ -31,9 +32,10 @@ using test_messages::Refusal;
 
 template <typename Request>
 mvcc::TransactionName NameOf(const Request& request) {
+  const uint64_t author = request.context().author();  // Still kCallerAsAuthor without a user.
   return {.start = Timestamp(request.start_ts()),
           .mutations_hash = request.mutations_hash(),
-          .author = request.context().author()};
+          .author = author == users::kCallerAsAuthor ? 0 : author};
 }
 
 template <typename Request>

@@ -1,6 +1,7 @@
 #include "raftstore/store/requests/txn_commands.h"
 
 #include "engine/base/cluster_version.h"
+#include "lib/auth/users/author.h"
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
 #include "percolator/mvcc/prewrite.h"
@@ -21,15 +22,12 @@ using mvcc::TransactionName;
 constexpr int kResolvedKeysMax = 512;
 constexpr size_t kLocksSeenMax = 1 << 20;  // Locks that a search for one transaction may read.
 
-// The author of all blind writes, which any user may repeat. It differs from each user's, so that
-// a write with a chosen ID and hash can't pass for the commit of a primary key.
-constexpr uint64_t kBlindAuthor = 1;
-
 template <typename Request>
 TransactionName NameOf(const Request& request) {
+  const uint64_t author = request.context().author();  // Still kCallerAsAuthor without a user.
   return {.start = Timestamp(request.start_ts()),
           .mutations_hash = request.mutations_hash(),
-          .author = request.context().author()};
+          .author = author == users::kCallerAsAuthor ? 0 : author};
 }
 
 template <typename Request>
@@ -381,7 +379,7 @@ void ChooseAuthor(Command& command, uint32_t cluster_version) {
   if (cluster_version < kAuthorsVersion) {
     request.mutable_context()->clear_author();
   } else if (request.is_blind() && request.is_one_phase()) {
-    request.mutable_context()->set_author(kBlindAuthor);
+    request.mutable_context()->set_author(users::kBlindAuthor);
   }
 }
 
