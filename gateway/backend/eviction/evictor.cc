@@ -82,10 +82,6 @@ void Evictor::MakeRoom(Evictable& data) {
   const uint64_t written_bytes = std::exchange(written_bytes_, 0);
   is_full_ = is_behind_ = false;
   if (!size_) return;
-  if (started_ms < paused_until_ms_) {
-    is_full_ = is_exceeded();
-    return;
-  }
   const KeyCounts counts = data.ClientKeys();
   samplers_.all.set_keys(counts.keys);
   samplers_.expiring.set_keys(counts.expiring);
@@ -93,16 +89,20 @@ void Evictor::MakeRoom(Evictable& data) {
   if (size_->is_stale() && !size_->is_counting()) size_.emplace(db_, clock_, samplers_);
   const uint64_t counted_bytes = kCountedBytesMin + kCountedPerWrittenByte * written_bytes;
   size_->Subtract(counted_bytes);
-  absl::Status status = size_->Count(counted_bytes);
-  status.Update(Shrink(data, written_bytes));
-  is_behind_ = status.ok() && (is_behind_ || size_->is_counting() || size_->is_subtracting());
-  if (!status.ok()) {
+  // A failure pauses only counting, so that a damaged block doesn't stop evictions.
+  const bool counts = started_ms >= paused_until_ms_;
+  absl::Status status = counts ? size_->Count(counted_bytes) : absl::OkStatus();
+  if (absl::Status shrunk = Shrink(data, written_bytes); !shrunk.ok()) {
+    status = std::move(shrunk);
+    is_full_ = is_exceeded();
+  }
+  is_behind_ =
+      status.ok() && (is_behind_ || (counts && size_->is_counting()) || size_->is_subtracting());
+  if (counts && !status.ok()) {
     if (paused_until_ms_ == 0 || started_ms >= paused_until_ms_ + kEvictionQuietMs) {
-      spdlog::warn("cannot count or evict keys, so writes above maxmemory get -OOM: {}",
-                   StdView(status.message()));
+      spdlog::warn("cannot count or evict keys for maxmemory: {}", StdView(status.message()));
     }
     paused_until_ms_ = started_ms + kEvictionPauseMs;
-    is_full_ = is_exceeded();
   }
   Publish();
 }
