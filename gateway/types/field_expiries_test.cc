@@ -28,6 +28,7 @@ uint64_t DueRecords(backend::Fixture& storage) {
 // Flips a bit in each stored copy of the value, and restarts the server.
 void Damage(server::EmbeddedServer& server, const std::string& value) {
   REQUIRE(server.storage.db->Flush().ok());
+  server.storage.executor.RunUntilIdle();  // Closing would wait for jobs that Reopen() drops.
   vfs::MemFileSystem& disk = server.storage.memory;
   const Texts names = disk.List("/db").value();
   for (const std::string& name : names) {
