@@ -90,15 +90,15 @@ void Evictor::MakeRoom(Evictable& data) {
   const uint64_t counted_bytes = kCountedBytesMin + kCountedPerWrittenByte * written_bytes;
   size_->Subtract(counted_bytes);
   // A failure pauses only counting, so that a damaged block doesn't stop evictions.
-  const bool counts = started_ms >= paused_until_ms_;
-  absl::Status status = counts ? size_->Count(counted_bytes) : absl::OkStatus();
+  const bool may_count = started_ms >= paused_until_ms_;
+  absl::Status status = may_count ? size_->Count(counted_bytes) : absl::OkStatus();
   if (absl::Status shrunk = Shrink(data, written_bytes); !shrunk.ok()) {
     status = std::move(shrunk);
     is_full_ = is_exceeded();
   }
   is_behind_ =
-      status.ok() && (is_behind_ || (counts && size_->is_counting()) || size_->is_subtracting());
-  if (counts && !status.ok()) {
+      status.ok() && (is_behind_ || (may_count && size_->is_counting()) || size_->is_subtracting());
+  if (may_count && !status.ok()) {
     if (paused_until_ms_ == 0 || started_ms >= paused_until_ms_ + kEvictionQuietMs) {
       spdlog::warn("cannot count or evict keys for maxmemory: {}", StdView(status.message()));
     }
