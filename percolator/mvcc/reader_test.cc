@@ -332,10 +332,10 @@ TEST_CASE("a damaged record is an error that says where, and other keys stay rea
   REQUIRE(reader.Scan({}, ReadView::At(Ts(9))).status().code() == Code::kDataLoss);
   REQUIRE(Get(store, "a", 9) == "v@2");
 
-  store.family(Family::kLock)[KeyPrefix("a")] = "\x03";
+  store.family(Family::kLock)[KeyPrefix("a")] = "\x04";
   const auto newer = reader.Get("a", ReadView::At(Ts(9)));
   REQUIRE(newer.status().code() == Code::kUnimplemented);
-  REQUIRE(Says(newer.status(), {"lock", "61", "version 3"}));
+  REQUIRE(Says(newer.status(), {"lock", "61", "version 4"}));
 }
 
 TEST_CASE("a record under a timestamp that it can't have is damage", "[mvcc]") {
