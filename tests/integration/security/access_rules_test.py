@@ -157,7 +157,11 @@ class Doors:
         rows = {}
         for name, port in self.cluster.metrics_ports().items():
             for path in re.findall(r"/[\w/*]*", self.cluster.admin.page(port, "/none")[1]):
-                statuses = [caller.page(port, path)[0] for caller in self.callers.values()]
+                def ready_statuses():
+                    found = [caller.page(port, path)[0] for caller in self.callers.values()]
+                    return None if path == "/readyz" and 503 in found else found
+
+                statuses = self.cluster.wait_until(f"{name} is ready", ready_statuses)
                 # A path with a star stands for many. Only an admitted caller learns that it is none.
                 admitted = 404 if path.endswith("*") else 200
                 if not set(statuses) <= {admitted, 401, 403}:
