@@ -175,12 +175,19 @@ class Client(threading.Thread):
         txn = grpc_client.txn
         return txn.Mutation(kind=txn.MUTATION_KIND_DELETE, key=key.encode())
 
+    def send(self, name, request, end):
+        """Late attempts wait for a connection. While no call waits, grpcio polls its sockets only
+        every 5 s, so it hardly reconnects after all stores were down.
+        """
+        is_late = time.monotonic() > end - PATIENCE_SECONDS + CALL_SECONDS
+        return getattr(self.random.choice(self.stubs), name)(request, timeout=CALL_SECONDS, wait_for_ready=is_late)
+
     def call(self, name, request):
         """Calls random stores until one answers. A scan returns all its pages."""
         end = time.monotonic() + PATIENCE_SECONDS
         while time.monotonic() < end:
             try:
-                answer = getattr(self.random.choice(self.stubs), name)(request, timeout=CALL_SECONDS)
+                answer = self.send(name, request, end)
                 return list(answer) if name == "Scan" else answer
             except grpc_client.grpc.RpcError as error:
                 if not self.is_passing(name, error):
@@ -196,8 +203,7 @@ class Client(threading.Thread):
         end = time.monotonic() + PATIENCE_SECONDS
         while time.monotonic() < end:
             try:
-                stub = self.random.choice(self.stubs)
-                return f"committed {stub.Commit(request, timeout=CALL_SECONDS).commit_ts}"
+                return f"committed {self.send('Commit', request, end).commit_ts}"
             except grpc_client.grpc.RpcError as error:
                 if error.code() == grpc_client.grpc.StatusCode.ABORTED:
                     return "aborted"
