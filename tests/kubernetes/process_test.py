@@ -135,12 +135,12 @@ class ProcessTest(unittest.TestCase):
         pod = self.cluster.pods["nokv-store-3"]
         wait_until("the old volume is refused", lambda: pod.restarts > 0)
         self.assertIn("removed", pod.log())
-        self.lose_volume("nokv-store", 3).await_ready()
+        self.lose_volume("nokv-store", 3, is_graceful=False).await_ready()  # It may just be failing again.
         self.assertGreater(self.store_of("nokv-store-3")["id"], new["id"])
 
-    def lose_volume(self, owner, number):
+    def lose_volume(self, owner, number, is_graceful=True):
         name = f"{owner}-{number}"
-        self.cluster.delete(name)
+        self.cluster.delete(name, is_graceful)
         self.cluster.delete_claim(f"data-{name}")
         return self.cluster.create("StatefulSet", owner, name)
 
