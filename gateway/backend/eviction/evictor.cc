@@ -89,7 +89,7 @@ void Evictor::MakeRoom(Evictable& data) {
   if (size_->is_stale() && !size_->is_counting()) size_.emplace(db_, clock_, samplers_);
   const uint64_t counted_bytes = kCountedBytesMin + kCountedPerWrittenByte * written_bytes;
   size_->Subtract(counted_bytes);
-  // A failure pauses only counting, so that a damaged block doesn't stop evictions.
+  // A failure pauses only counting, because evictions may still succeed.
   const bool may_count = started_ms >= paused_until_ms_;
   absl::Status status = may_count ? size_->Count(counted_bytes) : absl::OkStatus();
   if (absl::Status shrunk = Shrink(data, written_bytes); !shrunk.ok()) {
