@@ -1,5 +1,6 @@
 #include "gateway/backend/embedded.h"
 
+#include "gateway/backend/count_record.h"
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/format_record.h"
 #include "gateway/backend/key_encoding.h"

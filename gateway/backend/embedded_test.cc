@@ -164,6 +164,14 @@ TEST_CASE("clearing an empty database writes nothing", "[backend]") {
   CHECK(fixture.db->GetStats().writes == writes + 3);
 }
 
+TEST_CASE("clearing removes records that no key owns", "[backend]") {
+  Fixture fixture;
+  REQUIRE(fixture.db->Set(RecordKey(Collection{.id = 1}, "f"), "v").ok());
+  REQUIRE(fixture.StoredObjects(0) == 1);
+  fixture.Run({Clear(0)});
+  CHECK(fixture.StoredObjects(0) == 0);
+}
+
 TEST_CASE("an expired key is gone at once, and counted down in the next batch", "[backend]") {
   Fixture fixture;
   fixture.Run({Put(0, "k", "v", fixture.now() + 100), Put(0, "stays", "v")});

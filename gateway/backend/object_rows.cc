@@ -1,9 +1,9 @@
 #include "gateway/backend/object_rows.h"
 
+#include "gateway/backend/count_record.h"
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
-#include "gateway/backend/pending_changes.h"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "gateway/backend/pending_changes.h"
 
 #include "engine/base/check.h"
-#include "engine/base/codec.h"
+#include "gateway/backend/count_record.h"
 #include "gateway/backend/engine_expiry.h"
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
@@ -23,6 +23,14 @@ bool NoticeUsers(DB& db, FormatRecord& format) {
   uint64_t expiry_ms = 0;
   format.has_chunks_or_users = db.GetExpiry({}, {key, sizeof(key)}, &expiry_ms).value_or(true);
   return format.has_chunks_or_users;
+}
+
+// A database without keys can still have the records of a damaged object.
+bool MayHaveRows(DB& db, int database) {
+  const std::unique_ptr<Iterator> rows =
+      db.NewIterator({.upper_bound = SpaceEnd(kObjectSpace, database), .keys_only = true});
+  rows->Seek(SpaceStart(kObjectSpace, database));
+  return rows->Valid() || !rows->status().ok();
 }
 
 }  // namespace
@@ -108,7 +116,7 @@ absl::Status PendingChanges::FetchMembers() {
 
 absl::StatusOr<const Object*> PendingChanges::Find(int database, std::string_view key) {
   if (!KeyFits(key)) return nullptr;
-  ASSIGN_OR_RETURN(Entry * entry, Load(database, key));
+  ASSIGN_OR_RETURN(Entry * entry, Load(database, key, /*wants_value=*/true));
   if (!IsVisible(*entry)) return nullptr;
   if (!entry->is_complete) RETURN_IF_ERROR(Complete(entry));
   // If the clock jumped far ahead, the engine may have dropped the object after the first read.
@@ -286,9 +294,10 @@ PendingChanges::Entry* PendingChanges::FindExpected(int database, std::string_vi
   return nullptr;
 }
 
-absl::StatusOr<PendingChanges::Entry*> PendingChanges::Load(int database, std::string_view key) {
+absl::StatusOr<PendingChanges::Entry*> PendingChanges::Load(int database, std::string_view key,
+                                                            bool wants_value) {
   if (Entry* const entry = FindExpected(database, key); entry != nullptr) return entry;
-  return LoadEncoded(database, {.key = Encode(database, key)});
+  return LoadEncoded(database, {.key = Encode(database, key), .wants_value = wants_value});
 }
 
 absl::StatusOr<PendingChanges::Entry*> PendingChanges::LoadEncoded(int database, Lookup lookup) {
@@ -394,8 +403,8 @@ void PendingChanges::Build(WriteBatch* batch, BatchKind kind) {
   batch->Clear();
   omits_records_ = kind == BatchKind::kOnlyDeletes && records_.changes() > 0;
   for (int i = 0; i < kDatabases; ++i) {
-    const bool has_stored_keys = counts_before_[static_cast<size_t>(i)].keys > 0;
-    if (!is_cleared_[static_cast<size_t>(i)] || !has_stored_keys) continue;
+    if (!is_cleared_[static_cast<size_t>(i)]) continue;
+    if (counts_before_[static_cast<size_t>(i)].keys == 0 && !MayHaveRows(db_, i)) continue;
     batch->DeleteRange(SpaceStart(kObjectSpace, i), SpaceEnd(kObjectSpace, i));
     batch->DeleteRange(SpaceStart(kExpirySpace, i), SpaceEnd(kExpirySpace, i));
   }
@@ -480,21 +489,6 @@ void PendingChanges::AddEntry(const Entry& entry, WriteBatch* batch) {
 bool SkipRecords(Iterator& found) {
   while (found.Valid() && IsRecordKey(found.key())) found.Seek(NextSlotStart(found.key()));
   return found.Valid();
-}
-
-std::string EncodeCounts(const KeyCounts& counts) {
-  std::string encoded;
-  PutFixed<uint64_t>(encoded, counts.keys);
-  PutFixed<uint64_t>(encoded, counts.expiring);
-  return encoded;
-}
-
-absl::Status DecodeCounts(std::string_view encoded, KeyCounts* counts) {
-  Decoder decoder(encoded);
-  if (decoder.Fixed(&counts->keys) && decoder.Fixed(&counts->expiring) && decoder.done()) {
-    return absl::OkStatus();
-  }
-  return DataLossError("the key counts of a database have {} bytes instead of 16", encoded.size());
 }
 
 }  // namespace nokv::backend

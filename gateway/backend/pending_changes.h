@@ -217,7 +217,7 @@ class PendingChanges final : public Keyspace {
   };
 
   std::string_view Encode(int database, std::string_view key);
-  absl::StatusOr<Entry*> Load(int database, std::string_view key);
+  absl::StatusOr<Entry*> Load(int database, std::string_view key, bool wants_value = false);
   absl::StatusOr<Entry*> LoadEncoded(int database, Lookup lookup);
   Entry* FindExpected(int database, std::string_view key);
   // Returns the number of the key's entry. A new entry gets the old index_.size() as its number.
@@ -288,9 +288,5 @@ class PendingChanges final : public Keyspace {
 
 // Moves an iterator over objects past the records of collections. Returns false at the end.
 bool SkipRecords(Iterator& found);
-
-// Encodes counts as the value of CountKey().
-std::string EncodeCounts(const KeyCounts& counts);
-absl::Status DecodeCounts(std::string_view encoded, KeyCounts* counts);
 
 }  // namespace nokv::backend

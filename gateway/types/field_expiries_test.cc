@@ -102,7 +102,12 @@ TEST_CASE("a damaged hash can be removed, and holds up no other key", "[fields]"
   CHECK(server({"SET", "damaged", "v", "GET"}).starts_with("-"));
 
   SECTION("deleted") { CHECK(server({"DEL", "damaged", "intact"}) == ":2\r\n"); }
+  SECTION("deleted beside a read that fails") {
+    server.Add(2, {"HGET", "damaged", "f"});
+    CHECK(server({"DEL", "damaged", "intact"}) == ":2\r\n");
+  }
   SECTION("overwritten") {
+    if (GENERATE(false, true)) server.Add(2, {"HGET", "damaged", "f"});
     CHECK(server({"SET", "damaged", "v"}) == "+OK\r\n");
     CHECK(server({"GETDEL", "damaged"}) == "$1\r\nv\r\n");
     server({"DEL", "intact"});
