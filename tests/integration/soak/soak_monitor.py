@@ -23,13 +23,19 @@ PANELS = {"rate": "steps a second", "p99": "p99, ms", "memory": "memory, MiB", "
           "disk": "disk space, MiB", "cpu": "CPU, %"}
 
 
-def cpu_ticks():
-    """All ticks of the machine, those of this PID namespace, and those of other programs."""
-    user, nice, system, *rest = map(int, pathlib.Path("/proc/stat").read_text().split()[1:9])
+def own_ticks() -> int:
     own = 0
     for path in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             own += sum(map(int, (path / "stat").read_text().rpartition(")")[2].split()[11:15]))
+    return own
+
+
+def cpu_ticks():
+    """All ticks of the machine, those of this PID namespace, and those of other programs."""
+    user, nice, system, *rest = map(int, pathlib.Path("/proc/stat").read_text().split()[1:9])
+    # A process that ends during a count hands its ticks to its parent, so they are missed or counted twice.
+    own = statistics.median(own_ticks() for _ in range(3))
     return user + nice + system + sum(rest), own, user + nice + system + rest[-1] - own
 
 
