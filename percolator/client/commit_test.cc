@@ -338,6 +338,15 @@ TEST_CASE("a serializable commit fails if anything that was read has changed", "
     f.Put("b", "2");
     REQUIRE(commit({"q", "b"}, {}) == "conflict on b");
   }
+  SECTION("a range that ends just after a key of the greatest length") {
+    const std::string longest(mvcc::kUserKeyBytesMax, 'c');
+    const bool has_changed = GENERATE(false, true);
+    f.Put(has_changed ? longest : longest.substr(1) + 'd', "2");
+    REQUIRE(commit({}, {{.start = "c", .end = longest + '\0'}})
+                .starts_with(has_changed ? "conflict" : "committed"));
+    const auto rest = f.blocking.Scan({.start = longest + '\0', .end = "d", .at = f.Now()});
+    REQUIRE(rest->rows.empty() == has_changed);
+  }
   SECTION("a range, by a new key") {
     f.Put("r", "2");
     REQUIRE(commit({}, {{.start = "a"}}) == "conflict on r");

@@ -20,6 +20,12 @@ void EndBeforeSystemKeys(KeyRange& range) {
   if (range.end.empty() || range.end.starts_with('\xff')) range.end.assign(1, '\xff');
 }
 
+void ShortenBound(std::string& bound) {
+  if (bound.size() != mvcc::kUserKeyBytesMax + 1 || bound.back() != '\0') return;
+  std::string shorter = PrefixRange(bound.substr(0, mvcc::kUserKeyBytesMax)).end;
+  if (!shorter.empty()) bound = std::move(shorter);
+}
+
 void JoinRanges(std::vector<KeyRange>& ranges) {
   std::sort(ranges.begin(), ranges.end(),
             [](const KeyRange& a, const KeyRange& b) { return a.start < b.start; });

@@ -7,6 +7,7 @@
 #include "percolator/client/commit.h"
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +20,10 @@ inline bool IsInRange(const KeyRange& range, std::string_view key) {
 inline bool IsEmptyRange(const KeyRange& range) { return !IsInRange(range, range.start); }
 
 void EndBeforeSystemKeys(KeyRange& range);
+
+// The bound just after a key is the key with a zero byte appended. If that is longer than any key,
+// replaces it with a shorter bound that lies between the same keys.
+void ShortenBound(std::string& bound);
 
 // Sorts the ranges, and joins those that overlap or touch.
 void JoinRanges(std::vector<KeyRange>& ranges);

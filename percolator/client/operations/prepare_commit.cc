@@ -47,6 +47,8 @@ absl::Status CheckMutation(const Mutation& mutation, mvcc::KeyOwner owner) {
 absl::Status PrepareRange(KeyRange& range, mvcc::KeyOwner owner, std::string_view use) {
   // Scans by clients never include system keys.
   if (owner == mvcc::KeyOwner::kClient) EndBeforeSystemKeys(range);
+  ShortenBound(range.start);
+  ShortenBound(range.end);
   const size_t bound_bytes = std::max(range.start.size(), range.end.size());
   if (bound_bytes > mvcc::kUserKeyBytesMax) {
     return InvalidArgumentError("the bound of a range {} has {} bytes; keys have at most {}", use,

@@ -5,6 +5,7 @@
 // and wait with their rows or their failure until they are the first one.
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/calls/range_call.h"
+#include "percolator/client/key_ranges.h"
 
 #include <algorithm>
 #include <cmath>
@@ -130,10 +131,7 @@ class PageScan::PieceCall final : public RangeCall {
   }
 
   void TakePage(kv::v1::ScanPage& page) {
-    // A reverse scan resumes just after a key, but no bound may be longer than the longest key.
-    if (page.next_key().size() > mvcc::kUserKeyBytesMax) {
-      page.set_next_key(PrefixRange(page.next_key().substr(0, mvcc::kUserKeyBytesMax)).end);
-    }
+    ShortenBound(*page.mutable_next_key());  // A reverse scan resumes just after a key.
     absl::StatusOr<std::optional<KeyRange>> unread = LeftAfter(page.next_key());
     if (!unread.ok()) return Fail(unread.status());
     piece_->unread = *std::move(unread);
@@ -280,6 +278,8 @@ absl::Status CheckScan(const ScanRequest& request) {
 }  // namespace
 
 void StartScan(Core& core, ScanRequest request, Done<ScanPage> done) {
+  ShortenBound(request.start);
+  ShortenBound(request.end);
   if (!Begin(core, CheckScan(request), done)) return;
   if (core.environment.options.key_owner == mvcc::KeyOwner::kClient) {
     const std::string system_start(1, kSystemKeysByte);
