@@ -50,7 +50,10 @@ int AddGrpcListener(const std::string& ip, Listeners& listeners) {
 std::string AdviceFor(int error, std::string_view flag) {
   switch (error) {
     case EADDRINUSE:
-      return fmt::format("another program uses this port; stop it, or choose another {}", flag);
+      return fmt::format(
+          "another program uses this port; stop it, or choose another {}, also if two flags name "
+          "the same port",
+          flag);
     case EADDRNOTAVAIL:
     case EAFNOSUPPORT:
       return fmt::format(
