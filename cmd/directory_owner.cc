@@ -1,6 +1,5 @@
 #include "cmd/directory_owner.h"
 
-#include "engine/db.h"
 #include "pd/storage/records.h"
 
 #include <memory>
@@ -17,6 +16,8 @@ bool IsPlacementDrivers(DB& db) {
 }
 
 }  // namespace
+
+bool BelongsToCluster(DB& db) { return !db.groups().List().empty() || IsPlacementDrivers(db); }
 
 absl::Status CheckIsNoClusters(Options options) {
   options.create_if_missing = false;

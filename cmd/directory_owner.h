@@ -6,9 +6,12 @@
 #pragma once
 
 #include "engine/base/status.h"
+#include "engine/db.h"
 #include "engine/options.h"
 
 namespace nokv {
+
+bool BelongsToCluster(DB& db);
 
 // Returns FailedPrecondition if the directory in `options` belongs to a store or to PD. Changes
 // nothing in the directory. Returns OK if the directory can't be opened. The caller then gets the

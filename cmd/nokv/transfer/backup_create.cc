@@ -1,4 +1,5 @@
 // `nokv backup create`: backs up an embedded database or a cluster, and deletes old backups.
+#include "cmd/directory_owner.h"
 #include "cmd/nokv/layout.h"
 #include "cmd/nokv/transfer/backup.h"
 #include "cmd/nokv/transfer/backup_counted_files.h"
@@ -132,7 +133,13 @@ std::string ResolvedDirectory(const std::string& path) {
   return ::realpath(path.c_str(), resolved.data()) ? std::string(resolved.data()) + "/" : "";
 }
 
-void WarnIfInsideDatabase(const BackupFlags& flags, backup::Progress& progress) {
+void WarnOfMistakes(const BackupFlags& flags, DB& db, backup::Progress& progress) {
+  if (BelongsToCluster(db)) {
+    progress.Say(fmt::format(
+        "WARNING: {} is only one part of a cluster, and this backup can't restore the cluster; "
+        "back up the running cluster with --pd-addr instead of --workdir",
+        flags.workdir));
+  }
   const std::string outer = ResolvedDirectory(flags.workdir);
   if (outer.empty() || !ResolvedDirectory(flags.backups).starts_with(outer)) return;
   progress.Say(fmt::format(
@@ -157,7 +164,7 @@ absl::StatusOr<CreatedBackup> ArchiveDatabase(const BackupFlags& flags,
   const auto info = archive.Add(*files->rows, wanted, *NewBackupThreads(flags), progress);
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
-  WarnIfInsideDatabase(flags, progress);
+  WarnOfMistakes(flags, source.db(), progress);
   CreatedBackup created = DescribeCreated(flags, AsEmbedded(*info));
   created.cleanup = UnlessInUse(
       DeleteOldOfCluster(flags, archive, info->cluster_id, progress, &created.deleted), progress);
@@ -186,7 +193,7 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   files.StopCounting();
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
-  WarnIfInsideDatabase(flags, *progress);
+  WarnOfMistakes(flags, source.db(), *progress);
   CreatedBackup created = DescribeCreated(flags, *info);
   created.cleanup =
       UnlessInUse(DeleteOldEmbedded(flags, info->id, *progress, &created.deleted), *progress);
