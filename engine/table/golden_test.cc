@@ -3,23 +3,10 @@
 
 #include "engine/base/epoch.h"
 #include "engine/table/test_table.h"
+#include "tests/support/from_hex.h"
 
 namespace nokv::table {
 namespace {
-
-std::string FromHex(std::string_view hex) {
-  std::string bytes;
-  int digits = 0;
-  int value = 0;
-  for (const char c : hex) {
-    if (c == '\n') continue;
-    value = value * 16 + (c <= '9' ? c - '0' : c - 'a' + 10);
-    if (++digits % 2 != 0) continue;
-    bytes.push_back(static_cast<char>(value));
-    value = 0;
-  }
-  return bytes;
-}
 
 std::string ToHex(std::string_view bytes) {
   std::string hex;

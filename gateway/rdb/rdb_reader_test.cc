@@ -5,9 +5,9 @@
 #include "gateway/rdb/test_values.h"
 #include "gateway/text/words.h"
 #include "gateway/types/test_replies.h"
+#include "tests/support/from_hex.h"
 #include "tests/support/require_ok.h"
 
-#include <absl/strings/escaping.h>
 #include <catch2/catch.hpp>
 
 #include <fstream>
@@ -35,7 +35,7 @@ std::string DataFile(const std::string& name) {
 std::map<std::string, std::string> DumpsOf(const std::string& server) {
   std::map<std::string, std::string> dumps;
   std::istringstream lines(DataFile(server + ".dumps"));
-  for (std::string key, hex; lines >> key >> hex;) dumps[key] = absl::HexStringToBytes(hex);
+  for (std::string key, hex; lines >> key >> hex;) dumps[key] = FromHex(hex);
   return dumps;
 }
 

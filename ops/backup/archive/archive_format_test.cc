@@ -3,9 +3,9 @@
 #include "engine/base/codec.h"
 #include "engine/base/crc32c.h"
 #include "ops/backup/archive/part_boundaries.h"
+#include "tests/support/from_hex.h"
 #include "tests/support/require_ok.h"
 
-#include <absl/strings/escaping.h>
 #include <catch2/catch.hpp>
 
 namespace nokv::backup::archive_format_test {
@@ -22,26 +22,24 @@ constexpr const char* kGoldenList =
     "4e6f4b566c697374010000002e00000001020380800405060701614c6c421945b8a9793ebeb53e17d9eca6eb229450"
     "99a964ad5ebd6d9698a406720c0205ed8a476a";
 
-std::string Bytes(const char* hex) { return absl::HexStringToBytes(hex); }
-
-PartRef GoldenRef() { return {"a", HashOfContent(Bytes(kGoldenContent)), 12, 2, 5}; }
+PartRef GoldenRef() { return {"a", HashOfContent(FromHex(kGoldenContent)), 12, 2, 5}; }
 
 TEST_CASE("a part has its golden bytes", "[archive]") {
   std::string content;
   AppendRow(content, {"a", "xy", 0});
   AppendRow(content, {"bc", "", 300});
-  CHECK(content == Bytes(kGoldenContent));
+  CHECK(content == FromHex(kGoldenContent));
   CHECK(HashText(HashOfContent(content)) == kGoldenHash);
   // The compressed bytes may vary with the version of zstd.
-  CHECK(DecodePartFile(Bytes(kGoldenPart), GoldenRef()).value() == content);
+  CHECK(DecodePartFile(FromHex(kGoldenPart), GoldenRef()).value() == content);
   const std::string file = EncodePartFile(GoldenRef().hash, content).value();
   CHECK(DecodePartFile(file, GoldenRef()).value() == content);
 }
 
 TEST_CASE("a list has its golden bytes", "[archive]") {
   const ArchiveList list{1, 2, 3, 65536, 5, 6, 7, {GoldenRef()}};
-  CHECK(EncodeList(list) == Bytes(kGoldenList));
-  CHECK((DecodeList(Bytes(kGoldenList)).value() == list));
+  CHECK(EncodeList(list) == FromHex(kGoldenList));
+  CHECK((DecodeList(FromHex(kGoldenList)).value() == list));
 }
 
 TEST_CASE("the borders of parts and pages stay where they are", "[archive]") {
@@ -58,7 +56,7 @@ TEST_CASE("the borders of parts and pages stay where they are", "[archive]") {
 
 TEST_CASE("each changed bit and each truncation is found", "[archive]") {
   const bool is_list = GENERATE(false, true);
-  const std::string file = Bytes(is_list ? kGoldenList : kGoldenPart);
+  const std::string file = FromHex(is_list ? kGoldenList : kGoldenPart);
   const auto check = [&](std::string_view bytes) {
     return is_list ? DecodeList(bytes).status() : CheckPartFile(bytes, GoldenRef().hash);
   };
@@ -82,9 +80,9 @@ TEST_CASE("each changed bit and each truncation is found", "[archive]") {
 TEST_CASE("wrong content with a right checksum is refused", "[archive]") {
   const std::string other = EncodePartFile(GoldenRef().hash, "twelve bytes").value();
   CHECK(absl::IsDataLoss(DecodePartFile(other, GoldenRef()).status()));
-  CHECK(absl::IsDataLoss(CheckPartFile(Bytes(kGoldenPart), HashOfContent(""))));
+  CHECK(absl::IsDataLoss(CheckPartFile(FromHex(kGoldenPart), HashOfContent(""))));
 
-  const std::string twice = Bytes(kGoldenContent) + Bytes(kGoldenContent);
+  const std::string twice = FromHex(kGoldenContent) + FromHex(kGoldenContent);
   CHECK(absl::IsDataLoss(DecodeRows(twice, [](const Row&) { return true; }).status()));
   std::string refs;
   AppendRef(refs, GoldenRef());

@@ -2,12 +2,10 @@
 
 #include "engine/base/codec.h"
 #include "ops/backup/online_copy/checkpoint_socket.h"
+#include "ops/text/text.h"
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/escaping.h>
 #include <absl/strings/numbers.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -52,17 +50,17 @@ absl::StatusOr<users::Change> DecodeUserRows(std::string_view bytes) {
 }
 
 std::string PieceAt(std::string_view bytes, size_t offset) {
-  return absl::BytesToHexString(AbslView(bytes.substr(offset, kUsersPieceBytes)));
+  return cli::ToHex(bytes.substr(offset, kUsersPieceBytes));
 }
 
 absl::Status AppendPiece(std::string_view piece, std::string& bytes) {
-  if (piece.size() % 2 != 0 || !std::all_of(piece.begin(), piece.end(), absl::ascii_isxdigit)) {
-    return DataLossError("a chunk of the user list is not valid hex");
-  }
-  if (bytes.size() + piece.size() / 2 > kUserRowsBytesMax) {
+  const absl::StatusOr<std::string> decoded = cli::FromHex(piece);
+  // The error of FromHex() would show hashes of passwords.
+  if (!decoded.ok()) return DataLossError("a chunk of the user list is not valid hex");
+  if (bytes.size() + decoded->size() > kUserRowsBytesMax) {
     return ResourceExhaustedError("the users have more than {} bytes", kUserRowsBytesMax);
   }
-  bytes += absl::HexStringToBytes(AbslView(piece));
+  bytes += *decoded;
   return absl::OkStatus();
 }
 
