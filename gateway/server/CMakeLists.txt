@@ -17,6 +17,9 @@ nokv_test(gateway_server_test
   DEPS nokv::gateway_backend nokv::gateway_server SANITIZE thread)
 if(TARGET gateway_server_test)
   nokv_skippable_test(gateway_server_test io_uring)
+  if(NOKV_SANITIZER STREQUAL "thread")  # It is the longest test there, so it starts first.
+    set_tests_properties(gateway_server_test PROPERTIES COST 45)
+  endif()
 endif()
 
 nokv_test(gateway_exports_threads_test
