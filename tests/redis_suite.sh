@@ -69,4 +69,4 @@ if [[ ! -e $folder/source ]]; then
     exit 1
   }
 fi
-exec python3 "$root/tests/integration/run" redis_suite "${options[@]}" "$folder" "$programs" "$@"
+exec "$root/tests/integration/run" redis_suite "${options[@]}" "$folder" "$programs" "$@"

@@ -41,20 +41,20 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
   case "$from" in
     "$old_commit")
       build "$from"
-      python3 tests/integration/run engine_upgrade_test "$programs" "$old"
-      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 1 "$@"
+      tests/integration/run engine_upgrade_test "$programs" "$old"
+      tests/integration/run cluster_upgrade_test "$programs" "$old" 1 "$@"
       ;;
     "$later_commit")
       build "$from" --target nokv nokv-config nokv-redis
-      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 3 "$@"
-      python3 tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat3
+      tests/integration/run cluster_upgrade_test "$programs" "$old" 3 "$@"
+      tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat3
       ;;
     "$last_commit")
       build "$from" --target nokv nokv-config nokv-redis
-      python3 tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
-      python3 tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat4 EmbeddedFormat4
-      python3 tests/integration/run backup_upgrade_test "$programs" "$old"
-      python3 tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
+      tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
+      tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat4 EmbeddedFormat4
+      tests/integration/run backup_upgrade_test "$programs" "$old"
+      tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
       ;;
     *)
       echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit or $last_commit" >&2
