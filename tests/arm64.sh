@@ -12,3 +12,4 @@ quietly 'dpkg --add-architecture arm64 && deploy/install_deps.sh arm64'
 quietly 'cmake --preset arm64'
 compile --preset arm64 --target engine/all
 inside "ctest --test-dir build/arm64/engine -L '^unit\$' -j $(nproc) --output-on-failure --no-tests=error"
+"$source/tests/lint/skips.py" "$machine$checkout/build/arm64/engine/Testing/Temporary/LastTest.log"

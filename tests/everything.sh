@@ -18,8 +18,9 @@ for kind in "$@"; do
   echo "==> $kind: running, see $log"
   tests/run.sh "$kind" >"$log" 2>&1 || result=FAILED code=1
   if [[ $result == passed ]] && grep -q ': SKIPPED' "$log"; then result=skipped; fi
-  skips=$(sed -n 's/^==> skips: \([0-9]*\)$/\1/p' "$log" | tail -n 1)
-  printf '%-15s %-8s %8d %6d  %s\n' "$kind" "$result" $((SECONDS - start)) "${skips:-0}" "$log" |
+  # The tests in a chroot print a count of their own.
+  skips=$(awk '/^==> skips: [0-9]+$/ { sum += $3 } END { print sum + 0 }' "$log")
+  printf '%-15s %-8s %8d %6d  %s\n' "$kind" "$result" $((SECONDS - start)) "$skips" "$log" |
     tee "$results/$kind.row"
 done
 
