@@ -19,7 +19,11 @@ std::string DescribeCall(const Call& call) {
   };
   std::string text = fmt::format("{} after {}, read_ts {}, commit_ts {}", NameOf(call.outcome),
                                  call.earliest_ts, call.read_ts, call.commit_ts);
-  for (const SpanRead& read : call.reads) text += "; read " + show(read.span);
+  for (const SpanRead& read : call.reads) {
+    text += "; read " + show(read.span);
+    if (read.count) text += fmt::format(", count {}", *read.count);
+    for (const SeenRow& row : read.rows) text += fmt::format(", {} at {}", row.key, row.commit_ts);
+  }
   for (const auto& [key, version] : call.checks) text += fmt::format("; check {} {}", key, version);
   if (call.deleted) text += "; delete " + show(*call.deleted);
   for (const Change& change : call.changes) {

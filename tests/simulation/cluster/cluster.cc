@@ -101,7 +101,8 @@ void Cluster::AddMachine() {
                        .store = store_options,
                        .resolves_old_locks = options_.gc_lag.has_value(),
                        .has_readers = options_.has_readers,
-                       .on_refusal = [this](uint64_t refused) { on_refusal_(refused); }}));
+                       .on_refusal = [this](uint64_t refused) { on_refusal_(refused); },
+                       .before_read = options_.before_read}));
 }
 
 void Cluster::StartServers() {

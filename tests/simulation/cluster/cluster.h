@@ -49,6 +49,7 @@ struct ClusterOptions {
   absl::Duration disk_delay_max = absl::Milliseconds(2);
   absl::Duration table_read_time = absl::Microseconds(100);  // See World.
   bool has_readers = true;                                   // See StoreHostOptions.
+  std::function<void(DB&)> before_read = {};                 // See StoreHostOptions.
   Leases leases = Leases::kNone;
   nokv::Options engine = {};
   store::StoreOptions store = {};

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <utility>
 
 namespace nokv::simulation {
@@ -21,6 +22,7 @@ class DiskExecutor final : public Executor {
   struct Options {
     absl::Duration delay_min = absl::Microseconds(50);
     absl::Duration delay_max = absl::Milliseconds(2);
+    std::function<void()> before_task = {};
   };
 
   DiskExecutor(EventQueue& queue, HostId host, const Options& options)
@@ -39,6 +41,7 @@ class DiskExecutor final : public Executor {
     const Task task = std::move(tasks.front());
     tasks.pop_front();
     const bool was_running = std::exchange(is_running_, true);
+    if (options_.before_task) options_.before_task();
     task();
     is_running_ = was_running;
     return true;

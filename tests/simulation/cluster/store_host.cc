@@ -74,7 +74,11 @@ struct StoreHost::Process : Machine::Process {
         copies(machine.world().calls, machine.world().services, machine.host()),
         kv(machine.world().calls, machine.world().services, machine.host()),
         readers(machine.world().queue, machine.host(),
-                {.delay_max = machine.world().disk_delay_max}),
+                {.delay_max = machine.world().disk_delay_max,
+                 .before_task =
+                     [&host] {
+                       if (host.options_.before_read) host.WithDatabase(host.options_.before_read);
+                     }}),
         workers(machine.world().queue, machine.host(), {}) {}
 
   AddressBook addresses;

@@ -35,6 +35,9 @@ struct StoreHostOptions {
   // Called when PD has refused the store and its process has ended. It is a violation if PD refuses
   // a member.
   std::function<void(uint64_t number)> on_refusal = {};
+
+  // Called before each read in the background, such as a search for garbage.
+  std::function<void(DB&)> before_read = {};
 };
 
 // Whether PD should admit a store.

@@ -10,8 +10,6 @@ namespace nokv::simulation {
 namespace {
 
 constexpr int kApplications = 10;
-// Garbage collection needs several heartbeats of a second each until it deletes a version.
-constexpr absl::Duration kCopyInterval = absl::Milliseconds(400);
 
 absl::Status CopyVersions(DB& db, transactions::VersionLog& log) {
   const auto records = db.NewIterator({.column_family = *db.FindColumnFamily("write")});
@@ -29,23 +27,17 @@ absl::Status CopyVersions(DB& db, transactions::VersionLog& log) {
   return records->status();
 }
 
-void KeepCopyingVersions(Cluster& cluster, transactions::VersionLog& log) {
-  for (uint64_t store = 1; store <= cluster.stores(); ++store) {
-    cluster.store(store).WithDatabase([&](DB& db) {
-      const absl::Status status = CopyVersions(db, log);
-      if (!status.ok()) cluster.world().oracle.Violate(status.ToString());
-    });
-  }
-  cluster.world().queue.After(kWorld, kCopyInterval,
-                              [&cluster, &log] { KeepCopyingVersions(cluster, log); });
-}
-
 }  // namespace
 
 ServiceSimulationResult SimulateService(const TransactionSimulationOptions& options) {
-  const TransactionSetting setting = DrawSetting(options);
+  TransactionSetting setting = DrawSetting(options);
   ServiceRecord record;
   transactions::VersionLog log;
+  // A copy at intervals would miss versions: garbage collection can commit an old lock, and delete
+  // its version at once. But it deletes only what it has read.
+  absl::Status copied;
+  const auto copy = [&](DB& db) { copied.Update(CopyVersions(db, log)); };
+  setting.cluster.before_read = copy;
   ServiceHosts hosts;
   ClusterRun run(hosts.Install(setting.cluster), setting.harm);
   record.keys = run.cluster().options().workload.registers;
@@ -55,9 +47,11 @@ ServiceSimulationResult SimulateService(const TransactionSimulationOptions& opti
     if (!request.read_ranges().empty()) ++record.coverage["one phase with read ranges"];
   };
   run.AwaitTransactions();
-  KeepCopyingVersions(run.cluster(), log);
   run.Run(options.seconds);
-  run.world().queue.RunFor(kCopyInterval);
+  for (uint64_t store = 1; store <= run.cluster().stores(); ++store) {
+    run.cluster().store(store).WithDatabase(copy);
+  }
+  if (!copied.ok()) run.world().oracle.Violate(copied.ToString());
 
   transactions::CallRules rules{.counter_bits = mvcc::Timestamp::kCounterBits};
   // After a restart, PD's time jumps ahead by up to 3 s and then stands still.
