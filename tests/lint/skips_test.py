@@ -32,7 +32,8 @@ class Skips(unittest.TestCase):
 
     def test_a_skip_is_named_and_fails_only_a_strict_run(self):
         skip = "self.skipTest('no redis-server')"
-        for body in (skip, f"with self.subTest(mode=1): {skip}", f"print('noise', flush=True); {skip}"):
+        for body in (skip, f"with self.subTest(mode=1): {skip}", f"print('noise', flush=True); {skip}",
+                     f"print('(seed 7) ', end='', flush=True); {skip}"):
             for flags, code in (([], 0), (["--strict"], 1)):
                 done = judge(body, *flags)
                 self.assertEqual(done.returncode, code)
