@@ -8,6 +8,12 @@
 namespace nokv::pd {
 namespace {
 
+// A store waits at least so long for PD's answer before it sends its next report.
+constexpr uint64_t kAnswerWaitMs = 2'000;
+
+// Old programs don't say when they have sent a report. PD assumes that it took no longer than this.
+constexpr uint64_t kLateReportMs = 500;
+
 // Returns the time when PD first accepted the process, or the highest number if it never has.
 uint64_t AcceptedMs(const StoreReport& report, uint64_t now_ms) {
   if (report.accepted_for_ms == 0) return std::numeric_limits<uint64_t>::max();
@@ -187,9 +193,21 @@ std::optional<StoreRefused> RefusalOf(const StoreReport& report,
 
 StoreProcess ProcessOf(const StoreReport& report, const StoreProcess& last, uint64_t now_ms) {
   StoreProcess process{.id = report.process,
-                       .accepted_ms = std::min(AcceptedMs(report, now_ms), now_ms),
-                       .is_leaving = report.is_leaving};
-  if (process.id == last.id) process.accepted_ms = std::min(process.accepted_ms, last.accepted_ms);
+                       .accepted_ms = now_ms,
+                       .newest_age_ms = report.accepted_for_ms,
+                       .newest_heard_ms = now_ms};
+  if (process.id == last.id) process = last;
+  process.accepted_ms = std::min(process.accepted_ms, AcceptedMs(report, now_ms));
+  process.is_leaving = report.is_leaving;
+  if (report.process == 0) process.ran_ms = now_ms - std::min(now_ms, kLateReportMs);
+  if (report.accepted_for_ms <= process.newest_age_ms) return process;
+  // A report may arrive long after its process has ended. But if the next one follows it soon, the
+  // process has got the answer.
+  if (report.accepted_for_ms - process.newest_age_ms < kAnswerWaitMs) {
+    process.ran_ms = process.newest_heard_ms;
+  }
+  process.newest_age_ms = report.accepted_for_ms;
+  process.newest_heard_ms = now_ms;
   return process;
 }
 

@@ -5,9 +5,6 @@
 namespace nokv::pd {
 namespace {
 
-// The last report of a store that has ended may arrive this much after its successor's first one.
-constexpr uint64_t kLateReportMs = 500;
-
 bool VotesIn(const Cluster& cluster, StoreId store, RegionId region) {
   const Peer* const peer = cluster.regions().Find(region)->region.PeerOn(store);
   return peer != nullptr && peer->role == PeerRole::kVoter;
@@ -33,11 +30,10 @@ bool CouldRestore(const Cluster& cluster, StoreId store, const std::set<RegionId
   });
 }
 
-// An earlier report proves nothing: `other` may have ended a moment before `store` started.
+// A single report proves nothing: `other` may have sent it, and ended, before `store` started.
 bool RunsBeside(const Store& other, const Store& store, uint64_t now_ms) {
   return HasReported(other) && !IsReplaced(other) && !other.process.is_leaving &&
-         other.heard_ms > store.process.accepted_ms + kLateReportMs &&
-         now_ms - other.heard_ms < kTakeoverMs;
+         other.process.ran_ms > store.process.accepted_ms && now_ms - other.heard_ms < kTakeoverMs;
 }
 
 std::string ExplainLoss(StoreId lost) {

@@ -108,8 +108,24 @@ TEST_CASE("a store at a new address waits for one that has just ended", "[pd][mo
     REQUIRE(site.Repairs());
     site.Place({1, 2, 4});
   }
-  site.Pass(1);
+  site.Pass(2);
   REQUIRE(site.missing[4].empty());
+}
+
+TEST_CASE("late reports of a store that has ended don't make a new store ready", "[pd][model]") {
+  Site site(3);
+  StoreReport late = site.running[3];
+  site.running.erase(3);
+  site.Start(4, 4);
+  site.Pass(2);
+  // The first was overtaken by later ones. The last was sent when the one before it had timed out.
+  const uint64_t next = late.accepted_for_ms;
+  for (const uint64_t age_ms : {next - 2'000, next, next + 2'000}) {
+    late.accepted_for_ms = age_ms;
+    REQUIRE(std::holds_alternative<StoreAdmitted>(*site.cluster->Apply(late, site.now_ms)));
+    site.Pass(1);
+    REQUIRE_THAT(site.missing[4], Contains("until store 3 reports"));
+  }
 }
 
 TEST_CASE("an old directory that returns at a third address waits, too", "[pd][model]") {

@@ -158,9 +158,12 @@ struct HotKey {
 
 // The process of a store that PD accepted last.
 struct StoreProcess {
-  uint64_t id = 0;           // Random number. 0 if there is none yet, or for an old program.
-  uint64_t accepted_ms = 0;  // When PD first accepted it, by the monotonic clock.
-  bool is_leaving = false;   // It has reported that it is about to end.
+  uint64_t id = 0;               // Random number. 0 if there is none yet, or for an old program.
+  uint64_t accepted_ms = 0;      // When PD first accepted it, by the monotonic clock.
+  bool is_leaving = false;       // It has reported that it is about to end.
+  uint64_t newest_age_ms = 0;    // The highest `accepted_for_ms` of its reports.
+  uint64_t newest_heard_ms = 0;  // When that report arrived.
+  uint64_t ran_ms = 0;           // It is known to have run after this time. 0 if that is not known.
 };
 
 struct Store {
