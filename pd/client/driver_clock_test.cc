@@ -79,4 +79,14 @@ TEST_CASE("what a reader was told at is not undone, and a reader from the future
   REQUIRE(clock.Millis(kSecondNanos) == kStartMs + 1'000);
 }
 
+TEST_CASE("the upper bound of PD's time includes the delay of a response", "[pd][clock]") {
+  PdClock clock;
+  REQUIRE_FALSE(clock.MillisAtMost(0).has_value());
+  clock.Learn(At(kStartMs), 0, 2 * kSecondNanos);
+  REQUIRE(clock.Millis(3 * kSecondNanos) == kStartMs + 1'000);
+  REQUIRE(clock.MillisAtMost(3 * kSecondNanos) == kStartMs + 3'000);
+  clock.Learn(At(kStartMs + 2'000), 3 * kSecondNanos, 3 * kSecondNanos);
+  REQUIRE(clock.MillisAtMost(3 * kSecondNanos) == kStartMs + 2'000);
+}
+
 }  // namespace nokv::pd

@@ -34,6 +34,7 @@ class PdClock {
     Advance(now_nanos);
     last_timestamp_ = timestamp;
     learned_nanos_ = now_nanos;
+    took_ms_ = (now_nanos - asked_nanos) / 1'000'000;
     Advance(now_nanos);
   }
 
@@ -52,6 +53,12 @@ class PdClock {
     if (last_timestamp_ == 0) return std::nullopt;
     Advance(now_nanos);
     return shown_ms_;
+  }
+
+  // Like Millis(), but not behind PD's time even if the response was late.
+  std::optional<uint64_t> MillisAtMost(uint64_t now_nanos) const {
+    if (last_timestamp_ == 0) return std::nullopt;
+    return std::max(shown_ms_, Carried(now_nanos) + took_ms_);
   }
 
   // True if the newest timestamp arrived within the last `age`.
@@ -83,6 +90,7 @@ class PdClock {
 
   uint64_t last_timestamp_ = 0;  // 0 if there is none.
   uint64_t learned_nanos_ = 0;   // When `last_timestamp_` arrived.
+  uint64_t took_ms_ = 0;         // From its request until then.
   uint64_t shown_ms_ = 0;        // The highest estimate so far.
 };
 

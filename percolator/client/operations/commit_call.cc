@@ -295,7 +295,7 @@ void CommitCall::Ended() {
 
 uint64_t CommitCall::LockTtlMs() const {
   Environment& environment = core_.environment;
-  const uint64_t now_ms = environment.pd_clock.Millis(environment.now_nanos()).value_or(0);
+  const uint64_t now_ms = environment.pd_clock.MillisAtMost(environment.now_nanos()).value_or(0);
   const uint64_t start_ms = transaction_.start.millis();
   return (now_ms > start_ms ? now_ms - start_ms : 0) + kLockLifeMs + bytes_ / kBytesPerLifeMs;
 }
