@@ -48,9 +48,9 @@ void Machine::EndDeath(Death death) {
   disk_->PowerCut(random, mode);
 }
 
-std::unique_ptr<vfs::MemFileSystem> Machine::CopyDisk() {
+std::unique_ptr<vfs::MemFileSystem> Machine::CopyDisk(vfs::PowerCutMode mode) {
   std::unique_ptr<vfs::MemFileSystem> copy = disk_->Clone();
-  copy->PowerCut(world_.queue.random(), vfs::PowerCutMode::kRandom);
+  copy->PowerCut(world_.queue.random(), mode);
   return copy;
 }
 

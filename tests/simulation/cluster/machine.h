@@ -47,7 +47,7 @@ class Machine {
   void EndDeath(Death death);
 
   // A copy of the disk as it is now. Data that was not synced may be missing.
-  std::unique_ptr<vfs::MemFileSystem> CopyDisk();
+  std::unique_ptr<vfs::MemFileSystem> CopyDisk(vfs::PowerCutMode mode = vfs::PowerCutMode::kRandom);
 
   // Call this only while no process runs.
   void ReplaceDisk(std::unique_ptr<vfs::MemFileSystem> disk) { disk_ = std::move(disk); }

@@ -247,7 +247,9 @@ std::unique_ptr<StoreHost> StoreHost::NewTwin(uint64_t number, Standing standing
   options.id = id_;
   options.on_refusal = [](uint64_t) {};
   auto twin = std::make_unique<StoreHost>(machine_.world(), number, options);
-  twin->machine_.ReplaceDisk(machine_.CopyDisk());
+  // A twin with a lineage that the original may still lose could rightly take its place.
+  twin->machine_.ReplaceDisk(machine_.CopyDisk(
+      standing == Standing::kTwin ? vfs::PowerCutMode::kKeepNothing : vfs::PowerCutMode::kRandom));
   twin->standing_ = standing;
   return twin;
 }
