@@ -15,7 +15,7 @@ from pathlib import Path
 ALLOWED = Path(__file__).with_name("allowed_skips.txt")
 PROGRAM = re.compile(r"^\d+/\d+ Test: (\S+)$", re.MULTILINE)  # In ctest's LastTest.log.
 CASE = re.compile(r"\s*(\w+) \(\w+\.[\w.]+\)")
-CASE_SKIP = re.compile(r"""(?:^|\.\.\. .*?)skipped (['"])(.*)\1$""")
+CASE_SKIP = re.compile(r"""(?:^|\.\.\. (?:\(.*?\) )?)skipped (['"])(.*)\1$""")
 OTHER_SKIP = re.compile(r"(?:\s*skipped|.*: SKIPPED)[:,] (.*)")  # From scripts and from support/skip.h.
 CASE_COUNT = re.compile(r"^(?:OK|FAILED) \(.*skipped=(\d+)", re.MULTILINE)
 

@@ -33,10 +33,10 @@ ServiceSimulationResult SimulateService(const TransactionSimulationOptions& opti
   TransactionSetting setting = DrawSetting(options);
   ServiceRecord record;
   transactions::VersionLog log;
-  // A copy at intervals would miss versions: garbage collection can commit an old lock, and delete
-  // its version at once. But it deletes only what it has read.
   absl::Status copied;
   const auto copy = [&](DB& db) { copied.Update(CopyVersions(db, log)); };
+  // A version can come and go between two copies at intervals. Garbage collection deletes only what
+  // it has read, so copy before each background read.
   setting.cluster.before_read = copy;
   ServiceHosts hosts;
   ClusterRun run(hosts.Install(setting.cluster), setting.harm);
