@@ -8,7 +8,8 @@
 namespace nokv::pd {
 namespace {
 
-// A store waits at least so long for PD's answer before it sends its next report.
+// A store waits this long for PD's answer (GrpcPdOptions::timeout), unless its connection breaks.
+// It must report more often than that.
 constexpr uint64_t kAnswerWaitMs = 2'000;
 
 // Old programs don't say when they have sent a report. PD assumes that it took no longer than this.
@@ -202,7 +203,7 @@ StoreProcess ProcessOf(const StoreReport& report, const StoreProcess& last, uint
   if (report.process == 0) process.ran_ms = now_ms - std::min(now_ms, kLateReportMs);
   if (report.accepted_for_ms <= process.newest_age_ms) return process;
   // A report may arrive long after its process has ended. But if the next one follows it soon, the
-  // process has got the answer.
+  // process has most likely got the answer.
   if (report.accepted_for_ms - process.newest_age_ms < kAnswerWaitMs) {
     process.ran_ms = process.newest_heard_ms;
   }
