@@ -281,6 +281,27 @@ TEST_CASE("reopening again and again without a write in between loses nothing", 
   REQUIRE(bench.db->GetStats().segments == 2);
 }
 
+TEST_CASE("recovery keeps the bytes of a footer, so that a power cut can't tear it", "[db]") {
+  Bench bench;
+  bench.Open();
+  for (int i = 0; i < 17; ++i) REQUIRE(bench.db->Set(Key(i), Value(i, 5000)).ok());
+  REQUIRE(bench.files.Exists("/db/000002.log"));
+  // The first segment has its footer, but it is not truncated yet.
+  const auto crashed = bench.files.Clone();
+  const auto before = vfs::ReadFile(*crashed, "/db/000001.log", 1 << 20);
+  REQUIRE(before.ok());
+  REQUIRE(before->size() == bench.options.segment_bytes_max);
+
+  Options options = bench.options;
+  options.environment.files = crashed.get();
+  options.background_work = false;
+  const auto recovered = DB::Open(options);
+  REQUIRE(recovered.ok());
+  const auto after = vfs::ReadFile(*crashed, "/db/000001.log", 1 << 20);
+  REQUIRE(after.ok());
+  CHECK(before->starts_with(*after));
+}
+
 TEST_CASE("a flush finds a damaged record instead of copying it", "[db][damage]") {
   Bench bench;
   bench.options.prefer_mapping = GENERATE(true, false);

@@ -269,7 +269,7 @@ absl::Status EndLog(const Options& options, vfs::FileSystem& files, RecoveredSta
   for (const log::ReplayedSegment& replayed : replay.segments) {
     if (!replayed.segment->sealed()) {
       RETURN_IF_ERROR(replayed.segment->EndAt(replayed.end_offset, files, options.prefer_mapping));
-      RETURN_IF_ERROR(replayed.segment->WriteFooter(0));
+      RETURN_IF_ERROR(replayed.segment->WriteFooter(replayed.footer_durable));
     }
     state.next_segment = replayed.segment->number() + 1;
     state.unsynced.push_back(replayed.segment);

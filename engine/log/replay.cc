@@ -39,6 +39,8 @@ class SegmentReplay {
 
   uint32_t offset() const { return offset_; }
 
+  Position footer_durable() const { return footer_durable_; }
+
   // Records from this offset on were written after the incomplete record or batch.
   uint32_t unfinished_end() const { return std::max(offset_, unfinished_end_); }
 
@@ -54,6 +56,7 @@ class SegmentReplay {
       if (!found) return absl::OkStatus();
       if (record.kind == RecordKind::kFooter) {
         ended_ = true;
+        footer_durable_ = record.durable;
         return absl::OkStatus();
       }
       if (record.kind == RecordKind::kBatch) {
@@ -138,6 +141,7 @@ class SegmentReplay {
   uint32_t members_left_ = 0;
   uint64_t checked_end_ = 0;  // BatchIsComplete() has checked the records before this offset.
   uint32_t unfinished_end_ = 0;
+  Position footer_durable_ = 0;
   bool ended_ = false;
 };
 
@@ -261,7 +265,7 @@ class Replay {
       SegmentReplay replay(segment, visit_, result_);
       RETURN_IF_ERROR(replay.Run(is_closed));
       if (is_closed) RETURN_IF_ERROR(CheckClosed(*segment, replay, *options_.closed_end));
-      result_.segments.push_back({segment, replay.offset()});
+      result_.segments.push_back({segment, replay.offset(), replay.footer_durable()});
       end_.position = MakePosition(expected + 1, 0);
       if (!replay.ended()) {
         end_ = {MakePosition(expected, replay.offset()), std::move(segment),

@@ -42,6 +42,9 @@ struct ReplayedRecord {
 struct ReplayedSegment {
   std::shared_ptr<Segment> segment;
   uint32_t end_offset = 0;  // End of the valid records. Seal an unsealed segment here.
+  // The field `durable` for that seal. If there is a footer already, this keeps its bytes the same.
+  // Otherwise a power cut could tear it, and all later segments would be lost.
+  Position footer_durable = 0;
 };
 
 struct ReplayResult {

@@ -343,10 +343,10 @@ TEST_CASE("an old trailer doesn't count after a crash in recovery", "[log][repla
   for (int recovery = 0; recovery < 2; ++recovery) {
     const Answer answer = Replay(log, {.other_boot = true});
     REQUIRE_OK(answer.status);
-    const auto& [segment, end_offset] = answer.result.segments.at(0);
+    const auto& [segment, end_offset, footer_durable] = answer.result.segments.at(0);
     if (!segment->sealed()) {
       REQUIRE_OK(segment->EndAt(end_offset, log.files, /*map=*/true));
-      REQUIRE_OK(segment->WriteFooter(0));
+      REQUIRE_OK(segment->WriteFooter(footer_durable));
     }
     CHECK(segment->OffsetOf(0) == OffsetOf(first));
     CHECK(segment->ordinal_count() == answer.keys.size());
