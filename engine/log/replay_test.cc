@@ -328,6 +328,25 @@ TEST_CASE("a nearly full segment keeps its size, and reports don't count its pad
   CHECK(torn.result.records_cut == 0);
 }
 
+TEST_CASE("half a footer over an incomplete batch is no corruption", "[log][replay]") {
+  TestLog log;
+  log.Start();
+  log.Set("a");
+  const Position batch = log.BatchHeader(2, 64);
+  log.Set("m1", "v", kInBatch);
+  log.Kill();
+  {
+    const Answer answer = Replay(log);
+    REQUIRE_OK(answer.status);
+    const ReplayedSegment& last = answer.result.segments.at(0);
+    REQUIRE_OK(last.segment->EndAt(last.end_offset, log.files, /*map=*/true));
+  }
+  log.FlipBit(batch);  // The process dies after the first byte of the footer.
+  const Answer again = Replay(log);
+  REQUIRE_OK(again.status);
+  CHECK(again.keys == Keys{"a"});
+}
+
 TEST_CASE("an old trailer doesn't count after a crash in recovery", "[log][replay]") {
   TestLog log;
   log.Start();

@@ -255,10 +255,19 @@ void Segment::ForgetSeal(std::vector<uint32_t> ordinals) {
 absl::Status Segment::EndAt(uint32_t offset, vfs::FileSystem& files, bool map) {
   NOKV_CHECK(!sealed() && header_found_ && offset >= kFileHeaderBytes);
   size_ = offset;
+  Record next;
+  std::string scratch;
+  ASSIGN_OR_RETURN(const bool found, Decode(offset, &next, &scratch));
+  if (found && next.kind == RecordKind::kBatch) {
+    // Remove the incomplete batch in one step. If half a footer replaced its header, the next
+    // recovery would take its members for records behind a hole.
+    RETURN_IF_ERROR(file_->Truncate(offset));
+    capacity_ = offset;
+  }
   const uint64_t needed = size_ + FooterBytes(ordinals_.size());
   if (needed > capacity_) {
-    // The writer had kept space free for the footer, but a crash lost the end of the file. Allocate
-    // the space again.
+    // The writer had kept space free for the footer, but the end of the file is gone. Allocate the
+    // space again.
     file_.reset();
     ASSIGN_OR_RETURN(file_, files.OpenSegment(
                                 name_, {.capacity_bytes = needed, .read_only = false, .map = map}));

@@ -145,7 +145,8 @@ Remains Explorer::Apply(const CrashPoint& point, const CrashKind& kind) {
 
 std::vector<CrashKind> Explorer::KindsFor(const CrashPoint& point, int depth) {
   if (depth < exploration_.depth) {  // During recovery: one kill and one power cut.
-    return {kKill, random_.OneIn(2) ? kCutRandom : kCutNothing};
+    return {!point.half.empty() && random_.OneIn(2) ? kKillHalfway : kKill,
+            random_.OneIn(2) ? kCutRandom : kCutNothing};
   }
   std::vector<CrashKind> kinds = {kKill, kCutNothing, kCutAll};
   if (!point.half.empty()) kinds.push_back(kKillHalfway);
