@@ -302,6 +302,27 @@ TEST_CASE("recovery keeps the bytes of a footer, so that a power cut can't tear 
   CHECK(before->starts_with(*after));
 }
 
+TEST_CASE("what level 2 finds after a kill survives a power cut", "[db]") {
+  Bench bench;
+  bench.options.background_work = false;
+  bench.Open();
+  REQUIRE(bench.db->Set("key", "not synced").ok());
+  const auto killed = bench.files.Clone();
+  Options options = bench.options;
+  options.durability = Durability::kPower;
+  options.environment.files = killed.get();
+  const auto recovered = DB::Open(options);
+  REQUIRE(recovered.ok());
+
+  const auto restarted = killed->Clone();
+  Random random(1);
+  restarted->PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+  options.environment.files = restarted.get();
+  const auto db = DB::Open(options);
+  REQUIRE(db.ok());
+  CHECK((*db)->Get("key").value_or(std::nullopt) == "not synced");
+}
+
 TEST_CASE("a flush finds a damaged record instead of copying it", "[db][damage]") {
   Bench bench;
   bench.options.prefer_mapping = GENERATE(true, false);

@@ -166,7 +166,12 @@ absl::Status DBImpl::StartLog(RecoveredState* recovered) {
   }
   RETURN_IF_ERROR(opened);
   recovered->AddSegment(log_->active(), options_, *live_files_);
-  return absl::OkStatus();
+  if (options_.durability != Durability::kPower || recovered->version->closed_log_end()) {
+    return absl::OkStatus();
+  }
+  // A process that was killed may have left writes that it had not synced yet. The program will
+  // take all that it finds for durable: PD acknowledges such Raft entries without a write.
+  return log_->SyncTo(log::MakePosition(log_->active()->number(), 0));
 }
 
 absl::Status DBImpl::StartManifest(const lsm::Version& version) {
