@@ -256,6 +256,16 @@ absl::Status Recovery::AddReference(const log::Record& record, log::Position pos
   return absl::OkStatus();
 }
 
+// The last run may have ended after a failed sync. So what is not known to be durable is written
+// again.
+absl::Status RenewUnsynced(log::Segment& segment, log::Position durable) {
+  if (segment.number() < log::SegmentOf(durable)) return absl::OkStatus();
+  const absl::Status written =
+      segment.WriteAgain(segment.number() == log::SegmentOf(durable) ? log::OffsetOf(durable) : 0);
+  // Reads must work on a full disk. Only file systems that copy on write need space for this.
+  return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
+}
+
 // Removes what comes after the recovered end of the log, and seals the rest.
 absl::Status EndLog(const Options& options, vfs::FileSystem& files, RecoveredState& state) {
   const log::ReplayResult& replay = state.replay;
@@ -270,6 +280,9 @@ absl::Status EndLog(const Options& options, vfs::FileSystem& files, RecoveredSta
     if (!replayed.segment->sealed()) {
       RETURN_IF_ERROR(replayed.segment->EndAt(replayed.end_offset, files, options.prefer_mapping));
       RETURN_IF_ERROR(replayed.segment->WriteFooter(replayed.footer_durable));
+    }
+    if (!state.version->closed_log_end().has_value()) {
+      RETURN_IF_ERROR(RenewUnsynced(*replayed.segment, replay.durable));
     }
     state.next_segment = replayed.segment->number() + 1;
     state.unsynced.push_back(replayed.segment);
@@ -347,6 +360,10 @@ absl::Status EndRecovery(const Options& options, vfs::FileSystem& files, Recover
   // A process that died may have left the manifest and new file names only in the page cache. Make
   // them durable before anything that relies on them is removed or written.
   RETURN_IF_ERROR(state.manifest->Sync());
+  // So may a restore that had just removed its mark. If the mark came back, the next restore would
+  // replace the database.
+  const std::string work(vfs::DirectoryOf(vfs::JoinPath(options.directory, kIncompleteMark)));
+  if (files.Exists(work) && files.List(work).ok()) RETURN_IF_ERROR(files.SyncDirectory(work));
   RETURN_IF_ERROR(EndLog(options, files, state));
   return RemoveOrphans(options, files, state, *report);
 }

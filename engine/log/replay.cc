@@ -50,10 +50,12 @@ class SegmentReplay {
       offset_ = 0;
       return absl::OkStatus();
     }
+    result_.durable = std::max(result_.durable, segment_->durable());
     for (;;) {
       Record record;
       ASSIGN_OR_RETURN(const bool found, Decode(&record));
       if (!found) return absl::OkStatus();
+      result_.durable = std::max(result_.durable, record.durable);
       if (record.kind == RecordKind::kFooter) {
         ended_ = true;
         footer_durable_ = record.durable;

@@ -53,6 +53,7 @@ struct ReplayResult {
   // highest number first, before it seals a segment. New segments may then use their numbers.
   std::vector<uint32_t> segments_to_remove;
 
+  Position durable = 0;  // The highest durable position that a header or record of the prefix has.
   uint64_t records = 0;
   uint64_t bytes = 0;
   uint64_t bytes_cut = 0;    // Size of an incomplete last record, if its header can be read.

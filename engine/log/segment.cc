@@ -252,22 +252,50 @@ void Segment::ForgetSeal(std::vector<uint32_t> ordinals) {
   sealed_.store(false, std::memory_order_release);
 }
 
+// If half a footer replaced the header of an incomplete batch, the next recovery would take its
+// members for records behind a hole. So their checksums are made wrong first. A write of one byte
+// can't be torn, and the last member goes first, so that a crash leaves a shorter incomplete batch.
+absl::Status Segment::SpoilMembers(uint32_t batch_offset) {
+  Record record;
+  std::string scratch;
+  std::vector<uint32_t> members;
+  for (uint32_t at = batch_offset;; at += static_cast<uint32_t>(AlignRecord(record.length))) {
+    ASSIGN_OR_RETURN(const bool found, Decode(at, &record, &scratch));
+    if (!found || !(at == batch_offset ? record.kind == RecordKind::kBatch : record.in_batch())) {
+      break;
+    }
+    if (at != batch_offset) members.push_back(at);
+  }
+  for (; !members.empty(); members.pop_back()) {
+    ASSIGN_OR_RETURN(const std::string_view old, file_->Read(members.back(), 1, &scratch));
+    const auto inverted = static_cast<char>(~old[0]);
+    const std::string_view piece(&inverted, 1);
+    RETURN_IF_ERROR(file_->Write(members.back(), std::span(&piece, 1)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Segment::WriteAgain(uint32_t offset) {
+  constexpr uint64_t kPageBytes = 4096;
+  constexpr uint64_t kPieceBytes = 256 << 10;
+  std::string scratch;
+  std::string copy;  // Read() may return the mapped bytes themselves.
+  for (uint64_t at = offset / kPageBytes * kPageBytes; at < size_; at += kPieceBytes) {
+    ASSIGN_OR_RETURN(copy, file_->Read(at, std::min(kPieceBytes, size_ - at), &scratch));
+    const std::string_view piece = copy;
+    RETURN_IF_ERROR(file_->Write(at, std::span(&piece, 1)));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Segment::EndAt(uint32_t offset, vfs::FileSystem& files, bool map) {
   NOKV_CHECK(!sealed() && header_found_ && offset >= kFileHeaderBytes);
   size_ = offset;
-  Record next;
-  std::string scratch;
-  ASSIGN_OR_RETURN(const bool found, Decode(offset, &next, &scratch));
-  if (found && next.kind == RecordKind::kBatch) {
-    // Remove the incomplete batch in one step. If half a footer replaced its header, the next
-    // recovery would take its members for records behind a hole.
-    RETURN_IF_ERROR(file_->Truncate(offset));
-    capacity_ = offset;
-  }
+  RETURN_IF_ERROR(SpoilMembers(offset));
   const uint64_t needed = size_ + FooterBytes(ordinals_.size());
   if (needed > capacity_) {
-    // The writer had kept space free for the footer, but the end of the file is gone. Allocate the
-    // space again.
+    // The writer had kept space free for the footer, but a crash lost the end of the file. Allocate
+    // the space again.
     file_.reset();
     ASSIGN_OR_RETURN(file_, files.OpenSegment(
                                 name_, {.capacity_bytes = needed, .read_only = false, .map = map}));

@@ -135,6 +135,10 @@ class Segment final : public ValueLogReader {
   // bytes after it, and the rest is truncated. Extends the file if the footer doesn't fit.
   absl::Status EndAt(uint32_t offset, vfs::FileSystem& files, bool map);
 
+  // For recovery. Writes the bytes from `offset` on again, so that the next sync covers them. After
+  // a failed sync, Linux keeps them in the page cache, but no longer tries to write them.
+  absl::Status WriteAgain(uint32_t offset);
+
   // --- Readers.
 
   absl::StatusOr<Record> ReadValue(uint32_t ordinal, uint32_t record_bytes, ReadChecks checks,
@@ -241,6 +245,7 @@ class Segment final : public ValueLogReader {
   absl::Status WriteGathered();
   absl::Status WriteAt(uint64_t offset, uint64_t size, std::span<const std::string_view> pieces);
   absl::Status EraseLeftover(uint64_t offset);
+  absl::Status SpoilMembers(uint32_t batch_offset);
 
   // Offsets of the values, by ordinal. Null until the segment is sealed. If it was already sealed
   // when it was opened, null until the footer has been read.

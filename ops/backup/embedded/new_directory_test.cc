@@ -74,6 +74,21 @@ TEST_CASE("a finished directory survives a power cut, even if its path ends with
   CHECK((*db)->Get("last").value() == "2");
 }
 
+TEST_CASE("an open makes the removal of the mark durable") {
+  vfs::MemFileSystem disk;
+  REQUIRE_OK(FillNewDirectory(disk));
+  REQUIRE_OK(disk.CreateDirectory("/data/incomplete"));  // As after a kill in Finish().
+  vfs::FaultFileSystem files(disk);
+  bool is_synced = false;
+  files.SetHook([&is_synced](const vfs::Operation& operation) {
+    is_synced |= operation.kind == vfs::OperationKind::kDirectorySync &&
+                 operation.path == "/data/incomplete";
+    return vfs::FaultAction::Pass();
+  });
+  REQUIRE_OK(OpenNewDirectory(files, "/data").status());
+  CHECK(is_synced);
+}
+
 TEST_CASE("a new directory never takes the files of others") {
   vfs::MemFileSystem files;
   REQUIRE_OK(files.CreateDirectory("/data"));
