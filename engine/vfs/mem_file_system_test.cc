@@ -1,6 +1,7 @@
 #include "engine/vfs/mem_file_system.h"
 
 #include "engine/base/random.h"
+#include "engine/vfs/directories.h"
 
 #include <catch2/catch.hpp>
 
@@ -359,6 +360,17 @@ TEST_CASE("a handle may outlive its file system", "[vfs][mem]") {
   auto file = CreateWith(*files, "a", "x");
   files.reset();
   REQUIRE(file->Append("y").ok());
+}
+
+TEST_CASE("a parent that a killed process has created becomes durable", "[vfs]") {
+  MemFileSystem files;
+  REQUIRE(files.CreateDirectory("/a").ok());
+  files.KillProcess();
+  REQUIRE(CreateDirectories(files, "/a/b").ok());
+  REQUIRE(files.SyncDirectory("/a").ok());
+  Random random(1);
+  files.PowerCut(random, PowerCutMode::kKeepNothing);
+  CHECK(files.Exists("/a/b"));
 }
 
 TEST_CASE("random histories never lose or invent what was synced", "[vfs][mem][random]") {

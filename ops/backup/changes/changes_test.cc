@@ -284,6 +284,21 @@ TEST_CASE("the last segment is found across gaps and folders", "[backup]") {
   }
 }
 
+TEST_CASE("a writer makes the segment durable that it continues", "[backup]") {
+  Site site(1);
+  const uint64_t number = SegmentFiles(*site.store).Last().value();
+  const std::string name = SegmentFiles::NameOf(number);
+  const std::string file = site.store->Get(name, 1 << 20).value();
+  REQUIRE_OK(site.store->Delete(name));
+  REQUIRE_OK(site.store->Sync(std::string(vfs::DirectoryOf(name))));
+  REQUIRE_OK(site.store->Put(name, file));  // As after a kill before the sync.
+  ModelFeed feed(site.cluster, site.random);
+  REQUIRE_OK(SegmentWriter(*site.store, feed, site.clock, site.progress).Open(kCluster));
+  const auto disk = site.files.Clone();
+  disk->PowerCut(site.random, vfs::PowerCutMode::kKeepNothing);
+  CHECK(disk->Exists(site.store->PathOf(name)));
+}
+
 TEST_CASE("one of two writers stops, and another cluster is refused", "[backup]") {
   Site site(GENERATE(1, 2, 3));
   ModelFeed feed(site.cluster, site.random);

@@ -1,5 +1,6 @@
 #include "ops/backup/changes/segment_writer.h"
 
+#include "engine/vfs/file_system.h"
 #include "ops/backup/changes/times.h"
 
 #include <algorithm>
@@ -12,6 +13,8 @@ absl::Status SegmentWriter::Open(uint64_t cluster_id) {
   next_.cluster_id = cluster_id;
   BeginChain(number + 1);
   if (number == 0) return absl::OkStatus();
+  // A killed run may have left the name of its last segment unsynced.
+  RETURN_IF_ERROR(store_.Sync(std::string(vfs::DirectoryOf(SegmentFiles::NameOf(number)))));
   const absl::StatusOr<Segment> last = files.Read(number);
   if (absl::IsDataLoss(last.status())) {
     progress_.Say(fmt::format("WARNING: {}; beginning again with a full backup",

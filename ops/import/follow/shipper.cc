@@ -82,11 +82,10 @@ bool Shipper::Step() {
 
 absl::Status Shipper::Begin() {
   ASSIGN_OR_RETURN(record_, ReadRestoreRecord(copy_));
-  const bool is_new = record_.source.empty();
-  if (is_new) {
+  if (record_.source.empty()) {
     record_.source = fmt::format("redis {:x} {:x}", options_.seed, options_.clock.MonotonicNanos());
-    RETURN_IF_ERROR(WriteRestoreRecord(copy_, record_));
   }
+  RETURN_IF_ERROR(WriteRestoreRecord(copy_, record_));  // A killed run may not have synced it.
   ASSIGN_OR_RETURN(const uint64_t timestamp, HighestCollectionId(copy_.db));
   // The rows of an earlier full copy must go: its collections had the same IDs.
   const RestoreOptions restore{
