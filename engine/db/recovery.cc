@@ -258,12 +258,24 @@ absl::Status Recovery::AddReference(const log::Record& record, log::Position pos
 
 // The last run may have ended after a failed sync. So what is not known to be durable is written
 // again.
-absl::Status RenewUnsynced(log::Segment& segment, log::Position durable) {
-  if (segment.number() < log::SegmentOf(durable)) return absl::OkStatus();
-  const absl::Status written =
-      segment.WriteAgain(segment.number() == log::SegmentOf(durable) ? log::OffsetOf(durable) : 0);
-  // Reads must work on a full disk. Only file systems that copy on write need space for this.
-  return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
+absl::Status WriteUnsyncedAgain(const Options& options, vfs::FileSystem& files,
+                                const RecoveredState& state) {
+  if (state.version->closed_log_end().has_value()) return absl::OkStatus();
+  const std::string path =
+      vfs::JoinPath(options.directory, lsm::ManifestFileName(state.manifest->number()));
+  const auto manifest = files.OpenSegment(path, {.map = false});
+  if (!absl::IsResourceExhausted(manifest.status())) {
+    RETURN_IF_ERROR(manifest.status());
+    RETURN_IF_ERROR(vfs::WriteAgain(**manifest, 0, (*manifest)->capacity_bytes()));
+  }
+  const log::Position durable = state.replay.durable;
+  for (const log::ReplayedSegment& replayed : state.replay.segments) {
+    const uint32_t number = replayed.segment->number();
+    if (number < log::SegmentOf(durable)) continue;
+    const uint32_t begin = number == log::SegmentOf(durable) ? log::OffsetOf(durable) : 0;
+    RETURN_IF_ERROR(replayed.segment->WriteAgain(begin, replayed.end_offset));
+  }
+  return absl::OkStatus();
 }
 
 // Removes what comes after the recovered end of the log, and seals the rest.
@@ -280,9 +292,6 @@ absl::Status EndLog(const Options& options, vfs::FileSystem& files, RecoveredSta
     if (!replayed.segment->sealed()) {
       RETURN_IF_ERROR(replayed.segment->EndAt(replayed.end_offset, files, options.prefer_mapping));
       RETURN_IF_ERROR(replayed.segment->WriteFooter(replayed.footer_durable));
-    }
-    if (!state.version->closed_log_end().has_value()) {
-      RETURN_IF_ERROR(RenewUnsynced(*replayed.segment, replay.durable));
     }
     state.next_segment = replayed.segment->number() + 1;
     state.unsynced.push_back(replayed.segment);
@@ -359,6 +368,7 @@ absl::Status EndRecovery(const Options& options, vfs::FileSystem& files, Recover
                          RecoveryReport* report) {
   // A process that died may have left the manifest and new file names only in the page cache. Make
   // them durable before anything that relies on them is removed or written.
+  RETURN_IF_ERROR(WriteUnsyncedAgain(options, files, state));
   RETURN_IF_ERROR(state.manifest->Sync());
   // So may a restore that had just removed its mark. If the mark came back, the next restore would
   // replace the database.

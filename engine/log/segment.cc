@@ -3,6 +3,7 @@
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
 #include "engine/base/injected_fault.h"
+#include "engine/vfs/directories.h"
 
 #include <algorithm>
 #include <utility>
@@ -275,17 +276,8 @@ absl::Status Segment::SpoilMembers(uint32_t batch_offset) {
   return absl::OkStatus();
 }
 
-absl::Status Segment::WriteAgain(uint32_t offset) {
-  constexpr uint64_t kPageBytes = 4096;
-  constexpr uint64_t kPieceBytes = 256 << 10;
-  std::string scratch;
-  std::string copy;  // Read() may return the mapped bytes themselves.
-  for (uint64_t at = offset / kPageBytes * kPageBytes; at < size_; at += kPieceBytes) {
-    ASSIGN_OR_RETURN(copy, file_->Read(at, std::min(kPieceBytes, size_ - at), &scratch));
-    const std::string_view piece = copy;
-    RETURN_IF_ERROR(file_->Write(at, std::span(&piece, 1)));
-  }
-  return absl::OkStatus();
+absl::Status Segment::WriteAgain(uint32_t begin, uint32_t end) {
+  return vfs::WriteAgain(*file_, begin, sealed() ? size_ : end);
 }
 
 absl::Status Segment::EndAt(uint32_t offset, vfs::FileSystem& files, bool map) {

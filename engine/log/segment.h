@@ -135,9 +135,8 @@ class Segment final : public ValueLogReader {
   // bytes after it, and the rest is truncated. Extends the file if the footer doesn't fit.
   absl::Status EndAt(uint32_t offset, vfs::FileSystem& files, bool map);
 
-  // For recovery. Writes the bytes from `offset` on again, so that the next sync covers them. After
-  // a failed sync, Linux keeps them in the page cache, but no longer tries to write them.
-  absl::Status WriteAgain(uint32_t offset);
+  // For recovery. Calls vfs::WriteAgain() for the records [begin, end), and the footer if sealed.
+  absl::Status WriteAgain(uint32_t begin, uint32_t end);
 
   // --- Readers.
 

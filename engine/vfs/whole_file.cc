@@ -1,6 +1,7 @@
 #include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::vfs {
@@ -49,6 +50,20 @@ absl::Status ReplaceFile(FileSystem& files, const std::string& path, std::string
 absl::Status SyncFailure(std::string_view name, const absl::Status& failed) {
   if (!absl::IsResourceExhausted(failed)) return failed;
   return InternalError("sync of {}: {}", name, StdView(failed.message()));
+}
+
+absl::Status WriteAgain(SegmentFile& file, uint64_t begin, uint64_t end) {
+  constexpr uint64_t kPageBytes = 4096;
+  constexpr uint64_t kPieceBytes = 256 << 10;
+  std::string scratch;
+  std::string copy;  // Read() may return the mapped bytes themselves.
+  for (uint64_t at = begin / kPageBytes * kPageBytes; at < end; at += kPieceBytes) {
+    ASSIGN_OR_RETURN(copy, file.Read(at, std::min(kPieceBytes, end - at), &scratch));
+    const std::string_view piece = copy;
+    const absl::Status written = file.Write(at, std::span(&piece, 1));
+    if (!written.ok()) return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace nokv::vfs

@@ -49,12 +49,16 @@ TEST_CASE("after a failed sync nothing is written until the database is opened a
   Trial trial(std::move(left), TinyOptions(), 2);
   // Linux doesn't write the pages of a failed sync until they change again.
   std::string written;
-  trial.files().SetHook([&written](const vfs::Operation& operation) {
+  bool has_manifest = false;
+  trial.files().SetHook([&](const vfs::Operation& operation) {
+    has_manifest |= operation.kind == OperationKind::kSegmentWrite &&
+                    operation.path.starts_with("/db/MANIFEST");
     for (const std::string_view piece : operation.pieces) written += piece;
     return vfs::FaultAction::Pass();
   });
   trial.Recover(Crash::kProcess);
   trial.files().SetHook(nullptr);
+  CHECK(has_manifest);
   CHECK(written.find("doubtful") != std::string::npos);
   CHECK(written.find(Key(0)) == std::string::npos);
   trial.SetNext("again", 40, Durability::kPower);
