@@ -267,13 +267,14 @@ absl::Status WriteUnsyncedAgain(const Options& options, vfs::FileSystem& files,
   if (!absl::IsResourceExhausted(manifest.status())) {
     RETURN_IF_ERROR(manifest.status());
     RETURN_IF_ERROR(vfs::WriteAgain(**manifest, 0, (*manifest)->capacity_bytes()));
+    RETURN_IF_ERROR((*manifest)->Sync());
   }
   const log::Position durable = state.replay.durable;
   for (const log::ReplayedSegment& replayed : state.replay.segments) {
     const uint32_t number = replayed.segment->number();
     if (number < log::SegmentOf(durable)) continue;
     const uint32_t begin = number == log::SegmentOf(durable) ? log::OffsetOf(durable) : 0;
-    RETURN_IF_ERROR(replayed.segment->WriteAgain(begin, replayed.end_offset));
+    RETURN_IF_ERROR(replayed.segment->WriteAgain(begin));
   }
   return absl::OkStatus();
 }
@@ -368,13 +369,14 @@ absl::Status EndRecovery(const Options& options, vfs::FileSystem& files, Recover
                          RecoveryReport* report) {
   // A process that died may have left the manifest and new file names only in the page cache. Make
   // them durable before anything that relies on them is removed or written.
-  RETURN_IF_ERROR(WriteUnsyncedAgain(options, files, state));
   RETURN_IF_ERROR(state.manifest->Sync());
-  // So may a restore that had just removed its mark. If the mark came back, the next restore would
-  // replace the database.
+  // A killed restore may not have synced the removal of its mark. If the mark came back, the next
+  // restore would replace the database.
   const std::string work(vfs::DirectoryOf(vfs::JoinPath(options.directory, kIncompleteMark)));
   if (files.Exists(work) && files.List(work).ok()) RETURN_IF_ERROR(files.SyncDirectory(work));
   RETURN_IF_ERROR(EndLog(options, files, state));
+  // After the footers, because this may take the last space of a file system that copies on write.
+  RETURN_IF_ERROR(WriteUnsyncedAgain(options, files, state));
   return RemoveOrphans(options, files, state, *report);
 }
 

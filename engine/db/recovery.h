@@ -6,7 +6,8 @@
 // 3. Replay the log from the version's boundary into memtables.
 // 4. Remove the segments after the recovered end of the log, highest first, and make that durable.
 //    Only then seal the recovered segments, so that a second crash can't bring the rest back.
-// 5. Remove files that nothing refers to.
+// 5. Unless the log was closed, write again what a failed sync may have missed.
+// 6. Remove files that nothing refers to.
 //
 // Recover() does steps 1 to 3, which don't change an existing database. EndRecovery() does the
 // rest, unless the database is read-only.

@@ -332,8 +332,9 @@ TEST_CASE("half a footer over an incomplete batch is no corruption", "[log][repl
   TestLog log;
   log.Start();
   log.Set("a");
-  const Position batch = log.BatchHeader(2, 64);
+  const Position batch = log.BatchHeader(3, 96);
   log.Set("m1", "v", kInBatch);
+  log.Set("m2", "v", kInBatch);
   log.Kill();
   {
     const Answer answer = Replay(log);

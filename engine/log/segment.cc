@@ -276,9 +276,7 @@ absl::Status Segment::SpoilMembers(uint32_t batch_offset) {
   return absl::OkStatus();
 }
 
-absl::Status Segment::WriteAgain(uint32_t begin, uint32_t end) {
-  return vfs::WriteAgain(*file_, begin, sealed() ? size_ : end);
-}
+absl::Status Segment::WriteAgain(uint32_t offset) { return vfs::WriteAgain(*file_, offset, size_); }
 
 absl::Status Segment::EndAt(uint32_t offset, vfs::FileSystem& files, bool map) {
   NOKV_CHECK(!sealed() && header_found_ && offset >= kFileHeaderBytes);

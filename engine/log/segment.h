@@ -135,8 +135,8 @@ class Segment final : public ValueLogReader {
   // bytes after it, and the rest is truncated. Extends the file if the footer doesn't fit.
   absl::Status EndAt(uint32_t offset, vfs::FileSystem& files, bool map);
 
-  // For recovery. Calls vfs::WriteAgain() for the records [begin, end), and the footer if sealed.
-  absl::Status WriteAgain(uint32_t begin, uint32_t end);
+  // For recovery. Calls vfs::WriteAgain() for the bytes from `offset` on.
+  absl::Status WriteAgain(uint32_t offset);
 
   // --- Readers.
 

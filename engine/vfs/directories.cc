@@ -10,7 +10,8 @@ absl::Status CreateDirectories(FileSystem& files, const std::string& path) {
       RETURN_IF_ERROR(files.CreateDirectory(above));
       RETURN_IF_ERROR(files.SyncDirectory(holder));
     } else if (!files.Exists(path.substr(0, path.find('/', end + 1)))) {
-      // A killed process may have created `above`. If not, we may have no right to read `holder`.
+      // A killed process may have created `above`. Errors are ignored, because `holder` may be
+      // unreadable, or on a file system that can't be synced.
       files.SyncDirectory(holder).IgnoreError();
     }
   }

@@ -1,4 +1,4 @@
-// Helpers that make directories and files durable.
+// Helpers that create directories, and replace or rewrite files.
 //
 // Thread-safety: safe.
 #pragma once

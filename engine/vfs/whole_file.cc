@@ -59,6 +59,7 @@ absl::Status WriteAgain(SegmentFile& file, uint64_t begin, uint64_t end) {
   std::string copy;  // Read() may return the mapped bytes themselves.
   for (uint64_t at = begin / kPageBytes * kPageBytes; at < end; at += kPieceBytes) {
     ASSIGN_OR_RETURN(copy, file.Read(at, std::min(kPieceBytes, end - at), &scratch));
+    RETURN_IF_ERROR(file.MappingStatus());  // A page that couldn't be read shows zeros.
     const std::string_view piece = copy;
     const absl::Status written = file.Write(at, std::span(&piece, 1));
     if (!written.ok()) return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;

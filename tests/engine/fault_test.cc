@@ -67,6 +67,29 @@ TEST_CASE("after a failed sync nothing is written until the database is opened a
   REQUIRE(trial.ok());
 }
 
+TEST_CASE("recovery goes on if the disk has no room to write pages again", "[engine][fault]") {
+  Trial killed(FreshDisk(), TinyOptions(), 1);
+  killed.Open();
+  killed.SetNext(Key(0), 400);
+  Remains left = killed.Copy();
+  left.disk->KillProcess();
+  Trial trial(std::move(left), TinyOptions(), 2);
+  int refused = 0;
+  trial.files().SetHook([&refused](const vfs::Operation& operation) {
+    const bool is_old = operation.path == "/db/000001.log" || operation.path.starts_with("/db/MAN");
+    if (operation.kind != OperationKind::kSegmentWrite || !is_old || operation.offset != 0) {
+      return vfs::FaultAction::Pass();
+    }
+    ++refused;
+    return vfs::FaultAction::Fail(ResourceExhaustedError("no space"));
+  });
+  trial.Recover(Crash::kProcess);
+  trial.files().SetHook(nullptr);
+  INFO(trial.violation());
+  CHECK(trial.ok());
+  CHECK(refused == 2);
+}
+
 Remains KilledCopy(Trial& trial) {
   Remains left = trial.Copy();
   left.disk->KillProcess();

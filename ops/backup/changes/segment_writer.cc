@@ -13,8 +13,11 @@ absl::Status SegmentWriter::Open(uint64_t cluster_id) {
   next_.cluster_id = cluster_id;
   BeginChain(number + 1);
   if (number == 0) return absl::OkStatus();
-  // A killed run may have left the name of its last segment unsynced.
-  RETURN_IF_ERROR(store_.Sync(std::string(vfs::DirectoryOf(SegmentFiles::NameOf(number)))));
+  // A killed run may have left the names of its last segment and of its folders unsynced.
+  const std::string folder(vfs::DirectoryOf(SegmentFiles::NameOf(number)));
+  RETURN_IF_ERROR(store_.Sync(folder));
+  RETURN_IF_ERROR(store_.Sync(std::string(vfs::DirectoryOf(folder))));
+  RETURN_IF_ERROR(store_.Sync(""));
   const absl::StatusOr<Segment> last = files.Read(number);
   if (absl::IsDataLoss(last.status())) {
     progress_.Say(fmt::format("WARNING: {}; beginning again with a full backup",
