@@ -128,6 +128,22 @@ TEST_CASE("late reports of a store that has ended don't make a new store ready",
   }
 }
 
+TEST_CASE("a report of an old program counts 500 ms after a new store's start", "[pd][model]") {
+  Site site(3);
+  StoreReport old = site.running[3];
+  old.process = 0;
+  old.accepted_for_ms = 0;
+  site.running.erase(3);
+  site.Pass(20);
+  REQUIRE(std::holds_alternative<StoreAdmitted>(*site.cluster->Apply(old, site.now_ms)));
+  site.Start(4, 4);
+  site.Pass(1);
+  const uint64_t delay_ms = GENERATE(400U, 600U);
+  site.cluster->Apply(old, site.now_ms + delay_ms).IgnoreError();
+  site.Pass(2);
+  REQUIRE(site.missing[4].empty() == (delay_ms > 500));
+}
+
 TEST_CASE("an old directory that returns at a third address waits, too", "[pd][model]") {
   Site site(3);
   site.running.erase(3);

@@ -304,6 +304,27 @@ TEST_CASE("a commit that takes long keeps its locks alive", "[client][txn]") {
   REQUIRE(outcome == "committed");
 }
 
+TEST_CASE("a late answer of PD does not shorten the life of locks", "[client][txn]") {
+  Wide f;
+  f.Now();
+  f.world.time.RunFor(absl::Seconds(11));  // The client no longer trusts this first answer.
+  // The next one arrives 2 s after PD has read its clock.
+  f.world.driver_ahead_ms = -2'000;
+  f.world.time.After(absl::Microseconds(1), [&] { f.world.time.Pass(absl::Seconds(2)); });
+  const mvcc::Timestamp start = f.Now();
+  f.world.driver_ahead_ms = 0;
+  f.world.time.RunFor(absl::Seconds(2));
+  uint64_t ttl_ms = 0;
+  f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    if (command.has_prewrite() && ttl_ms == 0) ttl_ms = command.prewrite().lock_ttl_ms();
+    return Fate::kArrives;
+  };
+  const uint64_t now_ms = f.world.time.WallMillis();
+  REQUIRE(now_ms - start.millis() >= 4'000);
+  REQUIRE(f.Commit(start, kAcross) == "committed");
+  REQUIRE(start.millis() + ttl_ms >= now_ms + 3'000);
+}
+
 TEST_CASE("a transaction can be ended by whoever asks for it", "[client][txn]") {
   Wide f;
   const mvcc::Timestamp start = f.Now();
