@@ -87,7 +87,10 @@ class Explorer {
   // Runs the scenario on a new disk, with `observe` before each change. False if it failed.
   bool RunScenario(const std::function<void(Trial&, const Operation&, const Renames&)>& observe);
   std::vector<CrashKind> KindsFor(const CrashPoint& point, int depth);
-  void CrashAt(const CrashPoint& point, const CrashKind& kind, int depth, const std::string& trail);
+  // A power cut is checked against `promised`. It leaves out what only unfinished recoveries after
+  // a kill have found, because that may be in the page cache alone.
+  void CrashAt(const CrashPoint& point, const History& promised, const CrashKind& kind, int depth,
+               const std::string& trail);
   Remains Apply(const CrashPoint& point, const CrashKind& kind);
   void GoOnAndCutPower(Trial& trial, const std::string& trail);
   void Report(Trial& trial, const std::string& trail);
@@ -156,12 +159,15 @@ std::vector<CrashKind> Explorer::KindsFor(const CrashPoint& point, int depth) {
   return kinds;
 }
 
-void Explorer::CrashAt(const CrashPoint& point, const CrashKind& kind, int depth,
-                       const std::string& outer_trail) {
+void Explorer::CrashAt(const CrashPoint& point, const History& promised, const CrashKind& kind,
+                       int depth, const std::string& outer_trail) {
   const std::string trail = fmt::format("{}, {} {}", outer_trail, kind.name, point.where);
   ++findings_.crash_points;
   ++findings_.recoveries;
-  Trial trial(Apply(point, kind), scenario_.options(), random_.Next());
+  const uint64_t seed = random_.Next();
+  Remains remains = Apply(point, kind);
+  if (kind.crash == Crash::kPower) remains.history = promised;
+  Trial trial(std::move(remains), scenario_.options(), seed);
 
   // Chooses `nested_max` of the changes that this recovery makes, all with the same probability.
   std::vector<CrashPoint> nested;
@@ -184,7 +190,8 @@ void Explorer::CrashAt(const CrashPoint& point, const CrashKind& kind, int depth
   for (const CrashPoint& inner : nested) {
     for (const CrashKind& inner_kind : KindsFor(inner, depth - 1)) {
       if (is_done()) return;
-      CrashAt(inner, inner_kind, depth - 1, trail);
+      CrashAt(inner, kind.crash == Crash::kPower ? inner.remains.history : promised, inner_kind,
+              depth - 1, trail);
     }
   }
 }
@@ -237,7 +244,7 @@ Findings Explorer::Run() {
     for (const CrashPoint& point : points) {
       for (const CrashKind& kind : KindsFor(point, exploration_.depth)) {
         if (is_done()) return findings_;
-        CrashAt(point, kind, exploration_.depth, "");
+        CrashAt(point, point.remains.history, kind, exploration_.depth, "");
       }
     }
   }
