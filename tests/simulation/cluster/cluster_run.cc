@@ -12,6 +12,7 @@ constexpr absl::Duration kInspectEvery = absl::Seconds(5);
 constexpr uint64_t kStartingSecondsMax = 20;
 constexpr uint64_t kHealingSecondsMax = 30;
 constexpr uint64_t kTurnoverHealingSecondsMax = 120;  // PD replaces replicas, too.
+constexpr uint64_t kCopiedBytesMax = 4 << 20;         // Fast clients write a few MiB.
 constexpr uint64_t kReadingSecondsMax = 60;
 
 }  // namespace
@@ -49,7 +50,9 @@ void ClusterRun::Work(uint64_t seconds) {
 // region may lose its leader again. So the cluster must still be healthy after that time.
 void ClusterRun::Heal() {
   const auto keepalive = static_cast<uint64_t>(absl::ToInt64Seconds(NetworkOptions{}.keepalive));
-  const uint64_t seconds_max = moves_replicas_ ? kTurnoverHealingSecondsMax : kHealingSecondsMax;
+  const uint64_t copy_seconds = kCopiedBytesMax / cluster_.options().store.copy_bytes_per_second;
+  const uint64_t seconds_max =
+      moves_replicas_ ? kTurnoverHealingSecondsMax + copy_seconds : kHealingSecondsMax;
   std::string missing = "everything";
   for (uint64_t second = 1; second <= seconds_max && is_well(); ++second) {
     cluster_.Inspect();
