@@ -3,7 +3,6 @@
 #include "engine/base/check.h"
 #include "engine/base/codec.h"
 #include "engine/base/injected_fault.h"
-#include "engine/vfs/directories.h"
 
 #include <algorithm>
 #include <utility>

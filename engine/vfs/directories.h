@@ -1,4 +1,4 @@
-// Helpers that create directories, and replace or rewrite files.
+// Helpers that create and sync directories, and replace files in them.
 //
 // Thread-safety: safe.
 #pragma once
@@ -18,10 +18,5 @@ absl::Status CreateDirectories(FileSystem& files, const std::string& path);
 // descriptors, the old file is still in place.
 absl::Status ReplaceWithoutDirectorySync(FileSystem& files, const std::string& path,
                                          std::string_view bytes);
-
-// Writes the pages with the bytes [begin, end) again, so that the next sync covers them. After a
-// failed sync, Linux keeps them in the page cache, but no longer tries to write them. A full disk
-// is no error: only file systems that copy on write need space for this, and reads must still work.
-absl::Status WriteAgain(SegmentFile& file, uint64_t begin, uint64_t end);
 
 }  // namespace nokv::vfs
