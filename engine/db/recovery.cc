@@ -373,7 +373,7 @@ absl::Status EndRecovery(const Options& options, vfs::FileSystem& files, Recover
   // A killed restore may not have synced the removal of its mark. If the mark came back, the next
   // restore would replace the database.
   const std::string work(vfs::DirectoryOf(vfs::JoinPath(options.directory, kIncompleteMark)));
-  if (files.Exists(work) && files.List(work).ok()) RETURN_IF_ERROR(files.SyncDirectory(work));
+  if (files.Exists(work)) RETURN_IF_ERROR(vfs::SyncDirectoryIfPossible(files, work));
   RETURN_IF_ERROR(EndLog(options, files, state));
   // After the footers, because this may take the last space of a file system that copies on write.
   RETURN_IF_ERROR(WriteUnsyncedAgain(options, files, state));

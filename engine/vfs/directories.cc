@@ -10,12 +10,18 @@ absl::Status CreateDirectories(FileSystem& files, const std::string& path) {
       RETURN_IF_ERROR(files.CreateDirectory(above));
       RETURN_IF_ERROR(files.SyncDirectory(holder));
     } else if (!files.Exists(path.substr(0, path.find('/', end + 1)))) {
-      // A killed process may have created `above`. Errors are ignored, because `holder` may be
-      // unreadable, or on a file system that can't be synced.
-      files.SyncDirectory(holder).IgnoreError();
+      // A killed process may have created `above`.
+      RETURN_IF_ERROR(SyncDirectoryIfPossible(files, holder));
     }
   }
   return files.CreateDirectory(path);
+}
+
+absl::Status SyncDirectoryIfPossible(FileSystem& files, const std::string& path) {
+  const absl::Status synced = files.SyncDirectory(path);
+  const bool is_impossible = absl::IsAlreadyExists(synced) || absl::IsPermissionDenied(synced) ||
+                             absl::IsUnimplemented(synced);
+  return is_impossible ? absl::OkStatus() : synced;
 }
 
 }  // namespace nokv::vfs

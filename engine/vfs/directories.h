@@ -14,6 +14,10 @@ namespace nokv::vfs {
 // make the name of `path` durable, the caller must sync its parent directory.
 absl::Status CreateDirectories(FileSystem& files, const std::string& path);
 
+// For a directory that may belong to someone else. It is no error if `path` is a file, is
+// unreadable, or lies on a file system that can't sync directories.
+absl::Status SyncDirectoryIfPossible(FileSystem& files, const std::string& path);
+
 // Like ReplaceFile(), but the caller syncs the directory. After a shortage of space, memory or
 // descriptors, the old file is still in place.
 absl::Status ReplaceWithoutDirectorySync(FileSystem& files, const std::string& path,

@@ -4,6 +4,7 @@
 
 #include "engine/base/random.h"
 #include "engine/vfs/directories.h"
+#include "engine/vfs/fault_file_system.h"
 #include "engine/vfs/mem_file_system.h"
 #include "engine/vfs/scratch_directory.h"
 
@@ -367,6 +368,18 @@ FOR_BOTH_WORLDS("directories are made with those above them", "[vfs]") {
   REQUIRE(CreateDirectories(world.files(), path).ok());
   WriteFile(world.files(), path + "/file", "text");
   REQUIRE_FALSE(CreateDirectories(world.files(), path + "/file/d").ok());
+}
+
+FOR_BOTH_WORLDS("only a sync that is impossible is skipped", "[vfs]") {
+  TestType world;
+  WriteFile(world.files(), world.Path("file"), "text");
+  CHECK(SyncDirectoryIfPossible(world.files(), world.Path("file")).ok());
+  CHECK(SyncDirectoryIfPossible(PosixFileSystem(), "/proc").ok());
+
+  REQUIRE(world.files().CreateDirectory(world.Path("a")).ok());
+  FaultFileSystem files(world.files());
+  files.FailNth(OperationKind::kDirectorySync, 1, absl::InternalError("the disk is broken"));
+  CHECK(absl::IsInternal(CreateDirectories(files, world.Path("a") + "/b")));
 }
 
 FOR_BOTH_WORLDS("free space and the boot id answer", "[vfs]") {

@@ -242,7 +242,10 @@ class MachineFileSystem final : public FileSystem {
     const auto kept = absl::IsUnavailable(file.status()) ? LockedDirectory::Find(path) : nullptr;
     if (kept == nullptr) RETURN_IF_ERROR(file.status());
     const int number = kept == nullptr ? file->get() : kept->get();
-    return ::fsync(number) == 0 ? absl::OkStatus() : SyncError(errno, path);
+    if (::fsync(number) == 0) return absl::OkStatus();
+    if (errno != EINVAL) return SyncError(errno, path);
+    return UnimplementedError("sync {}: its file system can't sync directories; use another one",
+                              path);
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) const override {

@@ -79,12 +79,16 @@ TEST_CASE("an open makes the removal of the mark durable") {
   REQUIRE_OK(FillNewDirectory(disk));
   REQUIRE_OK(disk.CreateDirectory("/data/incomplete"));  // As after a kill in Finish().
   vfs::FaultFileSystem files(disk);
+  absl::Status fault = absl::InternalError("the disk is broken");
   bool is_synced = false;
-  files.SetHook([&is_synced](const vfs::Operation& operation) {
-    is_synced |= operation.kind == vfs::OperationKind::kDirectorySync &&
-                 operation.path == "/data/incomplete";
+  files.SetHook([&](const vfs::Operation& operation) {
+    if (operation.path != "/data/incomplete") return vfs::FaultAction::Pass();
+    if (!fault.ok()) return vfs::FaultAction::Fail(fault);
+    is_synced |= operation.kind == vfs::OperationKind::kDirectorySync;
     return vfs::FaultAction::Pass();
   });
+  CHECK(absl::IsInternal(OpenNewDirectory(files, "/data").status()));
+  fault = absl::OkStatus();
   REQUIRE_OK(OpenNewDirectory(files, "/data").status());
   CHECK(is_synced);
 }
