@@ -3,20 +3,12 @@
 #include "lib/region/region_proto.h"
 #include "raftstore/store/recovery_call.h"
 
-#include <future>
-#include <memory>
-
 namespace nokv::serve {
 
 absl::Status AwaitRecovery(const PatientPd& driver, DB& db) {
   constexpr int kPauseMs = 500;
   ASSIGN_OR_RETURN(auto request, store::PendingRecoveryCall(db));
   if (!request.has_value()) return absl::OkStatus();
-  // The command that wrote the request may have been killed before its sync.
-  const auto synced = std::make_shared<std::promise<absl::Status>>();
-  std::future<absl::Status> result = synced->get_future();
-  db.SyncLog([synced](const absl::Status& status) { synced->set_value(status); });
-  RETURN_IF_ERROR(result.get());
   for (std::string said;; request->set_waited_ms(request->waited_ms() + kPauseMs)) {
     const absl::StatusOr<pd::v1::RecoverRegionsResponse> answer = CallPatiently(
         driver, &pd::PdClient::RecoverRegions, *request, "whether regions may be recovered");

@@ -35,6 +35,11 @@ absl::StatusOr<pd::v1::RecoverRegionsRequest> RecoveryCallFor(DB& db,
 absl::StatusOr<std::optional<pd::v1::RecoverRegionsRequest>> PendingRecoveryCall(DB& db) {
   ASSIGN_OR_RETURN(const std::optional<RecoveryRecord> record, ReadRecovery(db));
   if (!record.has_value() || !record->refusal.empty()) return std::nullopt;
+  // The command that wrote the request may have been killed before its sync.
+  ASSIGN_OR_RETURN(const ColumnFamilyHandle meta, db.FindColumnFamily("meta"));
+  WriteBatch batch;
+  batch.Set(RecoveryKey(), Encode(*record), meta);
+  RETURN_IF_ERROR(db.Write(batch, {.durability = Durability::kPower}));
   return RecoveryCallFor(db, record->regions);
 }
 

@@ -17,7 +17,7 @@ namespace nokv::store {
 absl::StatusOr<pd::v1::RecoverRegionsRequest> RecoveryCallFor(DB& db,
                                                               const std::set<RegionId>& regions);
 
-// Returns nullopt unless a request in the directory waits for PD's answer.
+// Returns nullopt unless a request in the directory waits for PD's answer. Makes it durable.
 absl::StatusOr<std::optional<pd::v1::RecoverRegionsRequest>> PendingRecoveryCall(DB& db);
 
 // Why nothing is recovered. Empty if something is, or if PD has not decided.

@@ -239,6 +239,22 @@ TEST_CASE("a store stays closed and unchanged until PD accepts its recovery", "[
   cluster.RequireAllKeys();
 }
 
+TEST_CASE("a request that PD may have seen survives a power cut", "[store][recover]") {
+  Lost cluster;
+  {
+    const Offline db(cluster, 1);
+    WriteBatch batch;
+    batch.Set(RecoveryKey(), Encode(RecoveryRecord{.regions = {1}}),
+              db->FindColumnFamily("meta").value());
+    REQUIRE(db->Write(batch).ok());  // As after a kill before the sync.
+    REQUIRE(PendingRecoveryCall(*db).value().has_value());
+    Random random(1);
+    cluster.node(1).disk->PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+  }
+  const Offline db(cluster, 1);
+  CHECK(PendingRecoveryCall(*db).value().has_value());
+}
+
 TEST_CASE("new regions get the rows of an outdated replica, and the writes in its log",
           "[store][recover]") {
   MergeCluster cluster;
