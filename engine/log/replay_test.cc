@@ -348,6 +348,26 @@ TEST_CASE("half a footer over an incomplete batch is no corruption", "[log][repl
   CHECK(again.keys == Keys{"a"});
 }
 
+TEST_CASE("a recovery may stop between the members of an incomplete batch", "[log][replay]") {
+  TestLog log;
+  log.Start();
+  log.Set("a");
+  log.BatchHeader(4, 128);
+  for (const char* key : {"m1", "m2", "m3"}) log.Set(key, "v", kInBatch);
+  log.Kill();
+  vfs::FaultFileSystem files(log.files);
+  files.FailNth(vfs::OperationKind::kSegmentWrite, GENERATE(2, 3), absl::InternalError("killed"));
+  {
+    const Answer answer = Replay(log, {.map = false, .files = &files});
+    REQUIRE_OK(answer.status);
+    const ReplayedSegment& last = answer.result.segments.at(0);
+    REQUIRE_FALSE(last.segment->EndAt(last.end_offset, files, /*map=*/false).ok());
+  }
+  const Answer again = Replay(log);
+  REQUIRE_OK(again.status);
+  CHECK(again.keys == Keys{"a"});
+}
+
 TEST_CASE("an old trailer doesn't count after a crash in recovery", "[log][replay]") {
   TestLog log;
   log.Start();

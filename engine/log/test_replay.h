@@ -26,6 +26,7 @@ struct Where {
   uint32_t first_segment = 1;
   std::optional<uint32_t> closed_end = {};
   bool map = true;
+  vfs::FileSystem* files = nullptr;  // If set, used instead of the log's own.
 };
 
 inline Answer Replay(TestLog& log, const Where& where = {}) {
@@ -44,7 +45,7 @@ inline Answer Replay(TestLog& log, const Where& where = {}) {
   options.closed_end = where.closed_end;
   options.map = where.map;
   auto result = ReplaySegments(
-      log.files, numbers, options,
+      where.files != nullptr ? *where.files : log.files, numbers, options,
       [&](const std::shared_ptr<Segment>& segment) { answer.begun.push_back(segment->number()); },
       [&](const ReplayedRecord& replayed, const std::shared_ptr<Segment>& segment) {
         REQUIRE(SegmentOf(replayed.position) == segment->number());
