@@ -20,7 +20,7 @@ absl::Status CreateDirectories(FileSystem& files, const std::string& path) {
 absl::Status SyncDirectoryIfPossible(FileSystem& files, const std::string& path) {
   const absl::Status synced = files.SyncDirectory(path);
   const bool is_impossible = absl::IsAlreadyExists(synced) || absl::IsPermissionDenied(synced) ||
-                             absl::IsUnimplemented(synced);
+                             synced.GetPayload(kNoDirectorySync).has_value();
   return is_impossible ? absl::OkStatus() : synced;
 }
 

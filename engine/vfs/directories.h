@@ -14,6 +14,9 @@ namespace nokv::vfs {
 // make the name of `path` durable, the caller must sync its parent directory.
 absl::Status CreateDirectories(FileSystem& files, const std::string& path);
 
+// The payload of an error of SyncDirectory() on a file system that has no such sync.
+inline constexpr char kNoDirectorySync[] = "nokv/no-directory-sync";
+
 // For a directory that may belong to someone else. It is no error if `path` is a file, is
 // unreadable, or lies on a file system that can't sync directories.
 absl::Status SyncDirectoryIfPossible(FileSystem& files, const std::string& path);

@@ -188,7 +188,7 @@ class FileSystem {
   virtual absl::Status CreateDirectory(const std::string& path) = 0;  // Returns OK if it exists.
 
   // Makes changes of names in the directory durable. Returns Unavailable if no file descriptor was
-  // free for the sync. Then the caller may retry. Unimplemented: this file system has no such sync.
+  // free for the sync. Then the caller may retry.
   virtual absl::Status SyncDirectory(const std::string& path) = 0;
 
   // Returns the names in the directory, sorted, without "." and "..".

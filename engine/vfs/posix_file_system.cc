@@ -2,6 +2,7 @@
 #include "engine/base/machine_memory.h"
 #include "engine/base/mutex.h"
 #include "engine/base/random.h"
+#include "engine/vfs/directories.h"
 #include "engine/vfs/file_system.h"
 #include "engine/vfs/posix_io.h"
 #include "engine/vfs/posix_lock.h"
@@ -244,8 +245,10 @@ class MachineFileSystem final : public FileSystem {
     const int number = kept == nullptr ? file->get() : kept->get();
     if (::fsync(number) == 0) return absl::OkStatus();
     if (errno != EINVAL) return SyncError(errno, path);
-    return UnimplementedError("sync {}: its file system can't sync directories; use another one",
-                              path);
+    absl::Status refused =
+        InternalError("sync {}: its file system can't sync directories; use another one", path);
+    refused.SetPayload(kNoDirectorySync, {});
+    return refused;
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) const override {
