@@ -1,3 +1,4 @@
+#include "engine/vfs/fault_file_system.h"
 #include "ops/import/follow/command_queue.h"
 #include "ops/import/follow/test_source.h"
 
@@ -114,6 +115,42 @@ TEST_CASE("after crashes the copy has whole blocks, and continues", "[follow][cr
   REQUIRE(rows.size() == 4 + 1 + 1100 + 1);
   REQUIRE(rows.lower_bound("\xffo")->second == backend::EncodeObjectKey(5, "new"));
   REQUIRE_FALSE(copy.files->Exists("/data/incomplete"));
+}
+
+TEST_CASE("the cluster learns only a name of the import that is durable", "[follow][crash]") {
+  for (uint64_t sync = 1;; ++sync) {
+    CAPTURE(sync);
+    Import copy;
+    copy.cluster.emplace();
+    vfs::FaultFileSystem dying(*copy.files);
+    dying.SetHook([&](const vfs::Operation& operation) {
+      if (operation.kind != vfs::OperationKind::kSync || operation.nth_of_kind < sync) {
+        return vfs::FaultAction::Pass();
+      }
+      dying.Kill();
+      return vfs::FaultAction::Fail(InternalError("killed"));
+    });
+    copy.wrapper = &dying;
+    REQUIRE_FALSE(copy.Run().ok());
+    copy.wrapper = nullptr;
+    if (!copy.cluster->source.empty()) break;
+
+    std::unique_ptr<vfs::MemFileSystem> files;
+    std::string name;
+    const auto cut_at_begin = [&](FollowOptions& run) {
+      run.cluster->begin = [&](const RestoreOptions& restore, Progress&) {
+        name = restore.source;
+        files = copy.files->Clone();
+        return InternalError("no power");
+      };
+    };
+    REQUIRE_THAT(ErrorOf(copy.Run(cut_at_begin)), Contains("no power"));
+    files->PowerCut(copy.random, vfs::PowerCutMode::kKeepNothing);
+    copy.files = std::move(files);
+    copy.cluster->source = name;
+    REQUIRE_OK(copy.Run().status());
+    REQUIRE(copy.Get("base") == "1");
+  }
 }
 
 TEST_CASE("a full disk fails the import, and a second run finishes it", "[follow]") {

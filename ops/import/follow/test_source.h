@@ -181,7 +181,7 @@ class Import final : public Progress {
                           .follows = true,
                           .spool_piece_bytes = 500,
                           .seed = random.Next(),
-                          .files = *files,
+                          .files = wrapper != nullptr ? *wrapper : *files,
                           .clock = clock,
                           .executor = &executor};
     options.show = [this](FollowState state, const auto&) {
@@ -240,6 +240,7 @@ class Import final : public Progress {
   ScriptedRedis redis;
   std::map<std::string, ScriptedRedis> other_nodes;  // By host.
   std::unique_ptr<vfs::MemFileSystem> files = std::make_unique<vfs::MemFileSystem>();
+  vfs::FileSystem* wrapper = nullptr;  // If set, Run() reaches `files` through it.
   std::optional<MemoryCluster> cluster;
   ManualClock clock;
   Random random{1};
