@@ -256,6 +256,30 @@ absl::Status Recovery::AddReference(const log::Record& record, log::Position pos
   return absl::OkStatus();
 }
 
+// Returns `written`, the result of writing a file again. But a full disk is no error if the disk
+// has the file's bytes already: reads and deletes must still work.
+absl::Status UnlessOnDisk(const vfs::FileSystem& files, const std::string& path,
+                          const absl::Status& written) {
+  constexpr uint64_t kPieceBytes = 256 << 10;
+  if (!absl::IsResourceExhausted(written)) return written;
+  ASSIGN_OR_RETURN(const std::unique_ptr<vfs::ReadableFile> cache, files.OpenRead(path));
+  ASSIGN_OR_RETURN(const std::unique_ptr<vfs::ReadableFile> disk, files.OpenUncached(path));
+  for (uint64_t at = 0; at < cache->size_bytes(); at += kPieceBytes) {
+    std::string cached(std::min(kPieceBytes, cache->size_bytes() - at), '\0');
+    std::string stored = cached;
+    RETURN_IF_ERROR(cache->Read(at, cached.size(), cached.data()));
+    RETURN_IF_ERROR(disk->Read(at, stored.size(), stored.data()));
+    if (stored != cached) return written;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WriteManifestAgain(vfs::FileSystem& files, const std::string& path) {
+  ASSIGN_OR_RETURN(const auto manifest, files.OpenSegment(path, {.map = false}));
+  RETURN_IF_ERROR(vfs::WriteAgain(*manifest, 0, manifest->capacity_bytes()));
+  return manifest->Sync();
+}
+
 // The last run may have ended after a failed sync. So what is not known to be durable is written
 // again.
 absl::Status WriteUnsyncedAgain(const Options& options, vfs::FileSystem& files,
@@ -263,18 +287,14 @@ absl::Status WriteUnsyncedAgain(const Options& options, vfs::FileSystem& files,
   if (state.version->closed_log_end().has_value()) return absl::OkStatus();
   const std::string path =
       vfs::JoinPath(options.directory, lsm::ManifestFileName(state.manifest->number()));
-  const auto manifest = files.OpenSegment(path, {.map = false});
-  if (!absl::IsResourceExhausted(manifest.status())) {
-    RETURN_IF_ERROR(manifest.status());
-    RETURN_IF_ERROR(vfs::WriteAgain(**manifest, 0, (*manifest)->capacity_bytes()));
-    RETURN_IF_ERROR((*manifest)->Sync());
-  }
+  RETURN_IF_ERROR(UnlessOnDisk(files, path, WriteManifestAgain(files, path)));
   const log::Position durable = state.replay.durable;
   for (const log::ReplayedSegment& replayed : state.replay.segments) {
     const uint32_t number = replayed.segment->number();
     if (number < log::SegmentOf(durable)) continue;
     const uint32_t begin = number == log::SegmentOf(durable) ? log::OffsetOf(durable) : 0;
-    RETURN_IF_ERROR(replayed.segment->WriteAgain(begin));
+    const std::string segment = vfs::JoinPath(options.directory, log::SegmentFileName(number));
+    RETURN_IF_ERROR(UnlessOnDisk(files, segment, replayed.segment->WriteAgain(begin)));
   }
   return absl::OkStatus();
 }

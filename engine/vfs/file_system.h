@@ -247,8 +247,8 @@ absl::Status ReplaceFile(FileSystem& files, const std::string& path, std::string
 absl::Status SyncFailure(std::string_view name, const absl::Status& failed);
 
 // Writes the pages with the bytes [begin, end) again, so that the next sync covers them. After a
-// failed sync, Linux keeps them in the page cache, but no longer tries to write them. A full disk
-// is no error: only file systems that copy on write need space for this, and reads must still work.
+// failed sync, Linux keeps them in the page cache, but no longer tries to write them. Only a file
+// system that copies on write needs space for this, and may return ResourceExhausted.
 absl::Status WriteAgain(SegmentFile& file, uint64_t begin, uint64_t end);
 
 std::string JoinPath(std::string_view directory, std::string_view name);

@@ -61,8 +61,7 @@ absl::Status WriteAgain(SegmentFile& file, uint64_t begin, uint64_t end) {
     ASSIGN_OR_RETURN(copy, file.Read(at, std::min(kPieceBytes, end - at), &scratch));
     RETURN_IF_ERROR(file.MappingStatus());  // A page that couldn't be read shows zeros.
     const std::string_view piece = copy;
-    const absl::Status written = file.Write(at, std::span(&piece, 1));
-    if (!written.ok()) return absl::IsResourceExhausted(written) ? absl::OkStatus() : written;
+    RETURN_IF_ERROR(file.Write(at, std::span(&piece, 1)));
   }
   return absl::OkStatus();
 }

@@ -183,7 +183,8 @@ void Explorer::CrashAt(const CrashPoint& point, const History& promised, const C
   }
   trial.Recover(kind.crash);
   Ignore(trial);
-  // Every later recovery must find what this one found, however often the machine stops.
+  // Every later recovery must find what this one found, however often the machine stops. But if
+  // this one follows a kill, a power cut in it may take unsynced writes: then `promised` counts.
   for (CrashPoint& inner : nested) inner.remains.history = trial.history();
   GoOnAndCutPower(trial, trail);
   Report(trial, trail);

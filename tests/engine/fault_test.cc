@@ -3,7 +3,10 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace nokv::tests::fault_test {
 namespace {
@@ -46,19 +49,25 @@ TEST_CASE("after a failed sync nothing is written until the database is opened a
     left = trial.Copy();
   }
   left.disk->KillProcess();
+  static constexpr char kOrphan[] = "/db/000999.sst";
+  REQUIRE(left.disk->Create(kOrphan).ok());
   Trial trial(std::move(left), TinyOptions(), 2);
   // Linux doesn't write the pages of a failed sync until they change again.
   std::string written;
-  bool has_manifest = false;
+  std::vector<OperationKind> steps;  // On manifests and orphans.
   trial.files().SetHook([&](const vfs::Operation& operation) {
-    has_manifest |= operation.kind == OperationKind::kSegmentWrite &&
-                    operation.path.starts_with("/db/MANIFEST");
+    if (IsMutation(operation.kind) &&
+        (operation.path.starts_with("/db/MANIFEST") || operation.path == kOrphan)) {
+      steps.push_back(operation.kind);
+    }
     for (const std::string_view piece : operation.pieces) written += piece;
     return vfs::FaultAction::Pass();
   });
   trial.Recover(Crash::kProcess);
   trial.files().SetHook(nullptr);
-  CHECK(has_manifest);
+  const std::vector order = {OperationKind::kSegmentWrite, OperationKind::kSync,
+                             OperationKind::kRemove};
+  CHECK_FALSE(std::ranges::search(steps, order).empty());
   CHECK(written.find("doubtful") != std::string::npos);
   CHECK(written.find(Key(0)) == std::string::npos);
   trial.SetNext("again", 40, Durability::kPower);
@@ -77,7 +86,8 @@ TEST_CASE("recovery goes on if the disk has no room to write pages again", "[eng
   int refused = 0;
   trial.files().SetHook([&refused](const vfs::Operation& operation) {
     const bool is_old = operation.path == "/db/000001.log" || operation.path.starts_with("/db/MAN");
-    if (operation.kind != OperationKind::kSegmentWrite || !is_old || operation.offset != 0) {
+    const bool has_room = refused == 0 && operation.offset != 0;  // For the footer.
+    if (operation.kind != OperationKind::kSegmentWrite || !is_old || has_room) {
       return vfs::FaultAction::Pass();
     }
     ++refused;
@@ -94,6 +104,30 @@ Remains KilledCopy(Trial& trial) {
   Remains left = trial.Copy();
   left.disk->KillProcess();
   return left;
+}
+
+TEST_CASE("without room, recovery stops if the disk lacks a cached page", "[engine][fault]") {
+  const std::string lost = GENERATE("/db/000001.log", "/db/MANIFEST");
+  Trial killed(FreshDisk(), TinyOptions(), 1);
+  killed.Open();
+  killed.SetNext(Key(0), 400);
+  const Remains left = KilledCopy(killed);
+  vfs::FaultFileSystem files(*left.disk);
+  std::optional<int> reads;  // Since the refusal. The second one is from the disk.
+  files.SetHook([&](const vfs::Operation& operation) {
+    if (!operation.path.starts_with(lost)) return vfs::FaultAction::Pass();
+    if (operation.kind == OperationKind::kSegmentWrite && operation.offset == 0) {
+      reads = 0;
+      return vfs::FaultAction::Fail(ResourceExhaustedError("no space"));
+    }
+    if (operation.kind == OperationKind::kRead && reads.has_value() && ++*reads == 2) {
+      REQUIRE(left.disk->FlipBit(std::string(operation.path), 8, 0).ok());
+    }
+    return vfs::FaultAction::Pass();
+  });
+  Options options = TinyOptions();
+  options.environment.files = &files;
+  CHECK(absl::IsResourceExhausted(DB::Open(options).status()));
 }
 
 TEST_CASE("a close makes everything durable", "[engine][fault]") {
