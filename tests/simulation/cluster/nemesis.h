@@ -55,6 +55,11 @@ Harm DrawTurnoverHarm(Random& random);
 // stores come and go, which moves them anyway.
 Harm WithSplits(Harm harm, Random& random);
 
+// After a restart, PD's time jumps ahead by up to 3 s and then stands still.
+inline bool MayMovePdTime(const Harm& harm) {
+  return harm.pd || harm.copies || harm.orders || harm.clocks;
+}
+
 // The names of the enabled faults.
 std::string Describe(const Harm& harm);
 

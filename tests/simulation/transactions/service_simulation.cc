@@ -54,9 +54,7 @@ ServiceSimulationResult SimulateService(const TransactionSimulationOptions& opti
   if (!copied.ok()) run.world().oracle.Violate(copied.ToString());
 
   transactions::CallRules rules{.counter_bits = mvcc::Timestamp::kCounterBits};
-  // After a restart, PD's time jumps ahead by up to 3 s and then stands still.
-  const bool may_kill_pd = setting.harm.pd || setting.harm.copies || setting.harm.orders;
-  if (!may_kill_pd && !setting.harm.clocks && setting.cluster.pds == 1) rules.ttl_error_ms = 100;
+  if (!MayMovePdTime(setting.harm) && setting.cluster.pds == 1) rules.ttl_error_ms = 100;
   record.coverage["calls"] = record.calls.size();
   record.coverage["splits"] = run.cluster().splits();
   record.coverage["merges"] = run.cluster().merges();
