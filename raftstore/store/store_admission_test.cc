@@ -2,6 +2,8 @@
 #include "raftstore/store/storage/records.h"
 #include "raftstore/store/test_cluster.h"
 
+#include <algorithm>
+
 namespace nokv::store::store_admission_test {
 namespace {
 
@@ -269,6 +271,37 @@ TEST_CASE("a copy of a running store's directory never takes part", "[store][adm
     cluster.Pass(absl::Seconds(1));
     REQUIRE_FALSE(cluster.node(1).failure.ok());
   }
+}
+
+TEST_CASE("a store that went on without PD falls silent if PD hears of another process",
+          "[store][admission]") {
+  TestCluster cluster;
+  cluster.MustPut("k", "v");
+  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
+  for (const StoreId id : {1, 2, 3}) {
+    cluster.node(id).is_driver_away = true;
+    cluster.Open(id);
+  }
+  cluster.Pass(absl::Seconds(10));
+  const StoreId id = GENERATE(true, false) ? cluster.Leader() : NextOf(cluster.Leader());
+  cluster.pd(id).store_reply.mutable_refusal()->mutable_already_runs();
+  for (const StoreId each : {1, 2, 3}) cluster.pd(each).is_away = false;
+  cluster.Pass(absl::Seconds(4));
+  // As long as other stores hear it, PD takes it for the other process.
+  for (int second = 0; second < 10; ++second) {
+    cluster.Pass(absl::Seconds(1));
+    for (const StoreId other : {NextOf(id), NextOf(NextOf(id))}) {
+      const auto& heard = cluster.pd(other).store_heartbeats.back().heard_store_ids();
+      REQUIRE(std::find(heard.begin(), heard.end(), id) == heard.end());
+    }
+  }
+  cluster.MustPut("k", "new");
+
+  cluster.pd(id).store_reply.clear_refusal();
+  cluster.Pass(absl::Seconds(3));
+  cluster.Stop(NextOf(id));
+  cluster.Pass(absl::Seconds(10));
+  CHECK(cluster.MustGet("k") == "new");
 }
 
 TEST_CASE("an idle store does not write to its directory", "[store][admission]") {
