@@ -258,7 +258,7 @@ absl::Status Recovery::AddReference(const log::Record& record, log::Position pos
 
 // Returns `written`, the result of writing a file again. But a full disk is no error if the disk
 // has the file's bytes already: reads and deletes must still work.
-absl::Status UnlessOnDisk(const vfs::FileSystem& files, const std::string& path,
+absl::Status UnlessOnDisk(vfs::FileSystem& files, const std::string& path,
                           const absl::Status& written) {
   constexpr uint64_t kPieceBytes = 256 << 10;
   if (!absl::IsResourceExhausted(written)) return written;
@@ -271,7 +271,9 @@ absl::Status UnlessOnDisk(const vfs::FileSystem& files, const std::string& path,
     RETURN_IF_ERROR(disk->Read(at, stored.size(), stored.data()));
     if (stored != cached) return written;
   }
-  return absl::OkStatus();
+  // A direct read also shows what is only in the disk's own cache.
+  ASSIGN_OR_RETURN(const std::unique_ptr<vfs::WritableFile> file, files.OpenAppend(path));
+  return file->Sync();
 }
 
 absl::Status WriteManifestAgain(vfs::FileSystem& files, const std::string& path) {

@@ -91,7 +91,9 @@ class PosixUncachedFile final : public ReadableFile {
     std::vector<Page> pages((skipped + size + sizeof(Page) - 1) / sizeof(Page));
     const ssize_t read = ::pread(direct_.get(), pages.data(), pages.size() * sizeof(Page),
                                  static_cast<off_t>(offset - skipped));
-    if (read < 0 && errno == EIO) return ErrnoStatus(errno, "read", path_);
+    // The kernel first writes the dirty pages, and may find no room for them.
+    if (read < 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT))
+      return ErrnoStatus(errno, "read", path_);
     if (read < static_cast<ssize_t>(skipped + size)) return cached_->Read(offset, size, buffer);
     std::copy_n(reinterpret_cast<const char*>(pages.data()) + skipped, size, buffer);
     return absl::OkStatus();
