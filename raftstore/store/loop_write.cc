@@ -174,9 +174,7 @@ void Loop::Post(const Peer& peer, std::vector<raft::Message> messages) {
 }
 
 void Loop::SendAll() {
-  // The store may have gone on before PD's answer came. If other stores still heard it, PD would
-  // take that for the other process, and would never accept this one.
-  if (heartbeats_.must_await_pd() && !heartbeats_.has_been_welcome()) return outbox_.clear();
+  if (heartbeats_.must_be_silent()) return outbox_.clear();
   for (auto& [store, envelopes] : std::exchange(outbox_, {})) {
     for (transport::Envelope& envelope : envelopes) envelope.restore_id = shared_.fence.id();
     dependencies_.send(store, std::move(envelopes));

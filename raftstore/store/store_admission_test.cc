@@ -297,7 +297,8 @@ TEST_CASE("a store that went on without PD falls silent if PD hears of another p
   }
   cluster.MustPut("k", "new");
 
-  cluster.pd(id).store_reply.clear_refusal();
+  SECTION("PD accepts it") { cluster.pd(id).store_reply.clear_refusal(); }
+  SECTION("PD is away again") { cluster.pd(id).is_away = true; }
   cluster.Pass(absl::Seconds(3));
   cluster.Stop(NextOf(id));
   cluster.Pass(absl::Seconds(10));
