@@ -67,7 +67,7 @@ TEST_CASE("after a failed sync nothing is written until the database is opened a
   trial.files().SetHook(nullptr);
   const std::vector order = {OperationKind::kSegmentWrite, OperationKind::kSync,
                              OperationKind::kRemove};
-  CHECK_FALSE(std::ranges::search(steps, order).empty());
+  CHECK(std::search(steps.begin(), steps.end(), order.begin(), order.end()) != steps.end());
   CHECK(written.find("doubtful") != std::string::npos);
   CHECK(written.find(Key(0)) == std::string::npos);
   trial.SetNext("again", 40, Durability::kPower);
