@@ -271,6 +271,7 @@ absl::Status UnlessOnDisk(vfs::FileSystem& files, const std::string& path,
     RETURN_IF_ERROR(disk->Read(at, stored.size(), stored.data()));
     if (stored != cached) return written;
   }
+  if (!disk->is_uncached()) return written;  // The page cache was compared with itself.
   // A direct read also shows what is only in the disk's own cache.
   ASSIGN_OR_RETURN(const std::unique_ptr<vfs::WritableFile> file, files.OpenAppend(path));
   return file->Sync();

@@ -70,6 +70,8 @@ class FaultReadableFile final : public ReadableFile {
 
   uint64_t size_bytes() const override { return base_->size_bytes(); }
 
+  bool is_uncached() const override { return base_->is_uncached(); }
+
  private:
   const FaultFileSystem& faults_;
   const std::string path_;

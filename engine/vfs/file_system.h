@@ -47,6 +47,9 @@ class ReadableFile {
   virtual absl::Status Read(uint64_t offset, size_t size, char* buffer) const = 0;
 
   virtual uint64_t size_bytes() const = 0;
+
+  // Whether all reads so far have bypassed the page cache. See FileSystem::OpenUncached().
+  virtual bool is_uncached() const { return false; }
 };
 
 // A log segment: a file of fixed capacity. Its disk blocks are allocated in advance if the file

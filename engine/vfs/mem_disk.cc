@@ -62,6 +62,9 @@ class MemReadableFile final : public ReadableFile {
 
   uint64_t size_bytes() const override { return size_bytes_; }
 
+  // No page is ever lost on its way to this disk.
+  bool is_uncached() const override { return true; }
+
  private:
   const MemHandle handle_;
   const uint64_t size_bytes_;

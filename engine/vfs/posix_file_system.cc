@@ -10,6 +10,7 @@
 #include "engine/vfs/reopening_file.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <dirent.h>
@@ -94,17 +95,23 @@ class PosixUncachedFile final : public ReadableFile {
     // The kernel first writes the dirty pages, and may find no room for them.
     if (read < 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT))
       return ErrnoStatus(errno, "read", path_);
-    if (read < static_cast<ssize_t>(skipped + size)) return cached_->Read(offset, size, buffer);
+    if (read < static_cast<ssize_t>(skipped + size)) {
+      is_uncached_ = false;
+      return cached_->Read(offset, size, buffer);
+    }
     std::copy_n(reinterpret_cast<const char*>(pages.data()) + skipped, size, buffer);
     return absl::OkStatus();
   }
 
   uint64_t size_bytes() const override { return cached_->size_bytes(); }
 
+  bool is_uncached() const override { return is_uncached_; }
+
  private:
   const FileDescriptor direct_;
   const std::unique_ptr<ReadableFile> cached_;  // For reads that are refused or incomplete.
   const std::string path_;
+  mutable std::atomic<bool> is_uncached_ = true;
 };
 
 absl::StatusOr<struct stat> Stat(const std::string& path) {

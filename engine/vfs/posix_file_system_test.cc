@@ -2,6 +2,7 @@
 // disks, and file systems without preallocation.
 #include "engine/base/random.h"
 #include "engine/vfs/file_system.h"
+#include "engine/vfs/posix_io.h"
 #include "engine/vfs/reopening_file.h"
 #include "engine/vfs/scratch_directory.h"
 #include "tests/support/skip.h"
@@ -442,6 +443,19 @@ TEST_CASE("a segment that was renamed before its end is copied from its new path
   REQUIRE(copy.ok());
   REQUIRE(copy->data() == scratch.data());
   REQUIRE(scratch == std::string(100, 'x'));
+}
+
+TEST_CASE("a file tells whether its reads have bypassed the page cache", "[vfs][posix]") {
+  const ScratchDirectory directory;
+  const std::string path = directory.Path("f");
+  REQUIRE(ReplaceFile(PosixFileSystem(), path, "bytes").ok());
+  CHECK_FALSE(PosixFileSystem().OpenRead(path).value()->is_uncached());
+  const auto file = PosixFileSystem().OpenUncached(path).value();
+  std::array<char, 6> bytes{};
+  REQUIRE(file->Read(0, 5, bytes.data()).ok());
+  CHECK(file->is_uncached() == OpenDescriptor(path, O_RDONLY | O_DIRECT).ok());
+  CHECK_FALSE(file->Read(0, 6, bytes.data()).ok());  // A short read is repeated through the cache.
+  CHECK_FALSE(file->is_uncached());
 }
 
 }  // namespace

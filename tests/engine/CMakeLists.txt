@@ -61,7 +61,7 @@ nokv_test(process_test SOURCES process_test.cc ${scratch} DEPS nokv::db LABELS u
 
 nokv_test(damage_test SOURCES damage_test.cc DEPS nokv::engine_trials nokv::db LABELS crash
   SANITIZE address)
-nokv_test(fault_test SOURCES fault_test.cc full_disk_test.cc iterator_fault_test.cc
+nokv_test(fault_test SOURCES fault_test.cc full_disk_test.cc iterator_fault_test.cc ${scratch}
   DEPS nokv::engine_trials nokv::db LABELS crash SANITIZE address)
 nokv_test(space_test SOURCES space_test.cc ${scratch}
   DEPS nokv::engine_trials nokv::db LABELS crash TIMEOUT 900)

@@ -1,4 +1,5 @@
 // Disks that fail a sync or another call: which errors are returned, and what still works.
+#include "engine/vfs/scratch_directory.h"
 #include "tests/engine/crash_explorer.h"
 
 #include <catch2/catch.hpp>
@@ -6,6 +7,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace nokv::tests::fault_test {
@@ -84,13 +86,16 @@ TEST_CASE("recovery goes on if the disk has no room to write pages again", "[eng
   left.disk->KillProcess();
   Trial trial(std::move(left), TinyOptions(), 2);
   int refused = 0;
-  trial.files().SetHook([&refused](const vfs::Operation& operation) {
+  std::string unsynced;
+  trial.files().SetHook([&](const vfs::Operation& operation) {
+    if (operation.kind == OperationKind::kSync && operation.path == unsynced) unsynced.clear();
     const bool is_old = operation.path == "/db/000001.log" || operation.path.starts_with("/db/MAN");
     const bool has_room = refused == 0 && operation.offset != 0;  // For the footer.
     if (operation.kind != OperationKind::kSegmentWrite || !is_old || has_room) {
       return vfs::FaultAction::Pass();
     }
     ++refused;
+    CHECK(std::exchange(unsynced, operation.path).empty());
     return vfs::FaultAction::Fail(ResourceExhaustedError("no space"));
   });
   trial.Recover(Crash::kProcess);
@@ -98,6 +103,7 @@ TEST_CASE("recovery goes on if the disk has no room to write pages again", "[eng
   INFO(trial.violation());
   CHECK(trial.ok());
   CHECK(refused == 2);
+  CHECK(unsynced.empty());
 }
 
 Remains KilledCopy(Trial& trial) {
@@ -128,6 +134,33 @@ TEST_CASE("without room, recovery stops if the disk lacks a cached page", "[engi
   Options options = TinyOptions();
   options.environment.files = &files;
   CHECK(absl::IsResourceExhausted(DB::Open(options).status()));
+}
+
+TEST_CASE("without room or direct reads, recovery stops until there is room", "[engine][fault]") {
+  const vfs::ScratchDirectory directory;
+  Options options = TinyOptions();
+  options.directory = directory.Path("db");
+  vfs::FaultFileSystem killed(vfs::PosixFileSystem());
+  options.environment.files = &killed;
+  {
+    const auto db = DB::Open(options);
+    REQUIRE(db.ok());
+    REQUIRE((*db)->Set("key", "value").ok());
+    killed.Kill();
+  }
+  vfs::FaultFileSystem files(vfs::PosixFileSystem());  // All its reads use the page cache.
+  options.environment.files = &files;
+  files.SetHook([](const vfs::Operation& operation) {
+    return operation.kind == OperationKind::kSegmentWrite && operation.offset == 0 &&
+                   operation.path.find("/MANIFEST") != std::string_view::npos
+               ? vfs::FaultAction::Fail(ResourceExhaustedError("no space"))
+               : vfs::FaultAction::Pass();
+  });
+  CHECK(absl::IsResourceExhausted(DB::Open(options).status()));
+  files.ClearFaults();
+  const auto db = DB::Open(options);
+  REQUIRE(db.ok());
+  CHECK((*db)->Get("key").value() == "value");
 }
 
 TEST_CASE("a close makes everything durable", "[engine][fault]") {
