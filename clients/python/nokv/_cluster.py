@@ -13,13 +13,14 @@ import weakref
 from . import _fork, txn_pb2 as pb
 from ._errors import Closed, InvalidArgument, Unavailable, Unsupported
 from ._link import Credentials, Link
+from ._slots import ThreadSlot
 from ._values import END
 
 DIALS_MAX = 3
 REDIAL_SECONDS = 0.2
 REDIAL_LEADER_SECONDS = 5.0
 HINTS_MAX = 16_384
-RANDOM = random.SystemRandom()  # Independent of the program's seed, and of a fork.
+RANDOM = random.Random()  # Independent of the program's seed. SystemRandom would release the GIL.
 
 
 class Cluster:
@@ -134,6 +135,8 @@ def _before_fork() -> None:
 
 
 def _in_child() -> None:
+    RANDOM.seed()
+    ThreadSlot.pausing.clear()
     for cluster in _clusters:
         cluster.write_ids.clear()  # The parent uses them.
         cluster.is_fetching_ids = False

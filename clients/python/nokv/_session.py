@@ -171,7 +171,7 @@ class Attempts:
     async def _sleep(self) -> None:
         now = time.monotonic()
         seconds = RANDOM.random() * min(0.002 + (now - self._began) / 4, 0.5)
-        await self._session.slot().wait(min(seconds, self._deadline - now))
+        await self._session.slot().pause(seconds, self._deadline - now)
 
 
 class Stream:

@@ -7,12 +7,17 @@ suspending, so `block` can run these coroutines without an event loop.
 import asyncio
 import contextlib
 import threading
+import time
 from collections.abc import AsyncGenerator, Awaitable, Iterable
 from typing import Any, TypeVar, Union, cast
 
 from ._errors import Closed
 
 T = TypeVar("T")
+# Each thread that waits for the GIL wakes up every 5 ms. Thousands of them take all CPU time, and
+# starve the threads that connect and read the answers. So many threads must not wake up together.
+FEW_THREADS = 100
+STEP_SECONDS = 0.001
 
 
 class ThreadSlot:
@@ -22,6 +27,7 @@ class ThreadSlot:
     """
 
     loop = None
+    pausing: set["ThreadSlot"] = set()
 
     def __init__(self) -> None:
         self._result: object = None
@@ -36,6 +42,15 @@ class ThreadSlot:
         """Returns the result, or None after the time."""
         self._empty.acquire(timeout=max(seconds, 0))
         return self._result
+
+    async def pause(self, usual: float, longest: float) -> None:
+        """Waits for `usual` seconds, and longer if many threads pause, but at most `longest`."""
+        self.pausing.add(self)
+        try:
+            crowd = max(len(self.pausing) - FEW_THREADS, 0)
+            await self.wait(min(usual + crowd * STEP_SECONDS, longest))
+        finally:
+            self.pausing.discard(self)
 
 
 class LoopSlot:
@@ -56,16 +71,22 @@ class LoopSlot:
         finally:
             timer.cancel()
 
+    async def pause(self, usual: float, longest: float) -> None:
+        await self.wait(min(usual, longest))
+
 
 Slot = Union[ThreadSlot, LoopSlot]
 
 
 def deliver(results: Iterable[tuple[Slot, object]]) -> None:
-    """Fills slots from any thread. Wakes each event loop only once."""
+    """Fills slots from any thread. Wakes threads in groups, and each event loop only once."""
     batches: dict[asyncio.AbstractEventLoop, list[tuple[Slot, object]]] = {}
+    woken = 0
     for slot, result in results:
         if slot.loop is None:
             slot.fill(result)
+            if (woken := woken + 1) % FEW_THREADS == 0:
+                time.sleep(STEP_SECONDS)  # Lets these threads run first.
         else:
             batches.setdefault(slot.loop, []).append((slot, result))
     for loop, batch in batches.items():

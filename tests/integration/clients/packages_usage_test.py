@@ -40,6 +40,21 @@ class Waiting(packages.Case):
         subprocess.run([packages.PYTHON, "-c", code], env=packages.environment(packages.FOLDER), check=True,
                        timeout=packages.ANSWER_SECONDS)
 
+    def test_thousands_of_python_threads_poll_rarely_for_a_connection(self):
+        packages.run(packages.PYTHON, "-c", f"""if True:
+            import concurrent.futures, threading, nokv._blocking as b
+            cluster, picks = b.Cluster("127.0.0.1:{free_port()}", b.Credentials(None, "", ""), True), []
+            cluster.pick = lambda *arguments: picks.append(1) or b.Cluster.pick(cluster, *arguments)
+            session, start = b.Session(cluster, b.ThreadSlot, 2), threading.Barrier(2000)
+            def call():
+                start.wait()
+                b.block(session.now())
+            with concurrent.futures.ThreadPoolExecutor(2000) as threads:
+                calls = [threads.submit(call) for _ in range(2000)]
+            assert all("timed out" in str(call.exception()) for call in calls)
+            print(len(picks), "polls")
+            assert len(picks) < 8 * 2000 and not b.ThreadSlot.pausing""")
+
 
 class Plain(packages.Case):
     @classmethod
