@@ -60,7 +60,7 @@ export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
 # A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
 # changed after it. When that becomes too long, run the kind tidy and put its commit here.
-tidy_passed=8e1c1b52
+tidy_passed=8aee4ab3
 
 release_kinds=(unit sim crash integration lint bench-smoke)
 all_kinds=(tidy headers asan-all tsan-all release faults)
