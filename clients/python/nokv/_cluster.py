@@ -13,7 +13,7 @@ import weakref
 from . import _fork, txn_pb2 as pb
 from ._errors import Closed, InvalidArgument, Unavailable, Unsupported
 from ._link import Credentials, Link
-from ._slots import ThreadSlot
+from ._slots import Slot
 from ._values import END
 
 DIALS_MAX = 3
@@ -40,6 +40,7 @@ class Cluster:
         self._is_closed = False
         self.write_ids: collections.deque[tuple[int, float]] = collections.deque(maxlen=1024)
         self.is_fetching_ids = False
+        self.pausing: set[Slot] = set()  # One for each thread that waits to repeat a call.
         with _lock:
             _fork.choose_poller()
             _clusters.add(self)
@@ -136,10 +137,10 @@ def _before_fork() -> None:
 
 def _in_child() -> None:
     RANDOM.seed()
-    ThreadSlot.pausing.clear()
     for cluster in _clusters:
         cluster.write_ids.clear()  # The parent uses them.
         cluster.is_fetching_ids = False
+        cluster.pausing.clear()
     _lock.release()
 
 

@@ -13,7 +13,7 @@ from ._cluster import RANDOM, Cluster
 from ._errors import (Conflict, Error, OutcomeUnknown, PermissionDenied, SnapshotTooOld, TooLarge,
                       Unauthenticated, Unavailable)
 from ._link import ATTEMPT_SECONDS, CALL_BYTES_MAX, END_OF_STREAM, Link, OwnCall
-from ._slots import Slot, ThreadSlot, block
+from ._slots import FEW_THREADS, STEP_SECONDS, Slot, ThreadSlot, block
 from ._values import Entry, expiry
 
 TURN_SECONDS = 10.0  # A repeated call for a turn loses its place in the queue.
@@ -32,6 +32,7 @@ class Session:
     timeout: float  # For each call, or each response of a stream.
     prefix: bytes = b""
     deadline: float = math.inf  # For all calls together.
+    is_urgent: bool = False  # It renews a lock or a turn, so it doesn't wait for other threads.
 
     def limited(self, seconds: float) -> "Session":
         return replace(self, deadline=min(self.deadline, time.monotonic() + seconds))
@@ -116,7 +117,7 @@ class Session:
         """Runs `work` in a thread of its own, until it ends or fails."""
         def run() -> None:
             with contextlib.suppress(Error):
-                block(work(replace(self, slot=ThreadSlot, deadline=math.inf)))
+                block(work(replace(self, slot=ThreadSlot, deadline=math.inf, is_urgent=True)))
 
         threading.Thread(target=run, daemon=True).start()
 
@@ -171,7 +172,16 @@ class Attempts:
     async def _sleep(self) -> None:
         now = time.monotonic()
         seconds = RANDOM.random() * min(0.002 + (now - self._began) / 4, 0.5)
-        await self._session.slot().pause(seconds, self._deadline - now)
+        slot, pausing = self._session.slot(), self._session.cluster.pausing
+        try:
+            if slot.loop is None and not self._session.is_urgent:
+                pausing.add(slot)
+                crowd = max(len(pausing) - FEW_THREADS, 0)
+                # The other half of the time is for another attempt.
+                seconds += min(crowd * STEP_SECONDS, (self._deadline - self._began) / 2)
+            await slot.wait(min(seconds, self._deadline - now))
+        finally:
+            pausing.discard(slot)
 
 
 class Stream:

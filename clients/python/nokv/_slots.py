@@ -27,7 +27,6 @@ class ThreadSlot:
     """
 
     loop = None
-    pausing: set["ThreadSlot"] = set()
 
     def __init__(self) -> None:
         self._result: object = None
@@ -42,15 +41,6 @@ class ThreadSlot:
         """Returns the result, or None after the time."""
         self._empty.acquire(timeout=max(seconds, 0))
         return self._result
-
-    async def pause(self, usual: float, longest: float) -> None:
-        """Waits for `usual` seconds, and longer if many threads pause, but at most `longest`."""
-        self.pausing.add(self)
-        try:
-            crowd = max(len(self.pausing) - FEW_THREADS, 0)
-            await self.wait(min(usual + crowd * STEP_SECONDS, longest))
-        finally:
-            self.pausing.discard(self)
 
 
 class LoopSlot:
@@ -70,9 +60,6 @@ class LoopSlot:
             return await self._result
         finally:
             timer.cancel()
-
-    async def pause(self, usual: float, longest: float) -> None:
-        await self.wait(min(usual, longest))
 
 
 Slot = Union[ThreadSlot, LoopSlot]

@@ -175,23 +175,23 @@ class Turn:
         if self.keys is None:
             return 0
         over = self._over = threading.Event()
-        begun = None
 
         async def keep(background: Session) -> None:
             request = pb.KeepAliveRequest(turn=self.keys)
             while not over.wait(1) and time.monotonic() < session.deadline:
                 with contextlib.suppress(Error):
-                    if begun:
-                        await background.limited(1).call("keep_alive", request)
+                    await background.limited(1).call("keep_alive", request)
             if self.keys is not None:
                 await background.limited(1).call("abandon", pb.AbandonRequest(turn=self.keys))
 
-        session.in_background(keep)
         try:
             begun = await session.call("begin_and_get", pb.BeginAndGetRequest(turn=self.keys))
         except (PermissionDenied, TooLarge):  # Its ranges are wider than the transaction's keys.
             self.keys, self.is_allowed = None, False
             return 0
+        finally:  # A call that has failed may have taken the turn too.
+            if self.keys is not None:
+                session.in_background(keep)
         return int(begun.start_ts)
 
     def close(self) -> None:

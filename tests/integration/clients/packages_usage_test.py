@@ -40,20 +40,25 @@ class Waiting(packages.Case):
         subprocess.run([packages.PYTHON, "-c", code], env=packages.environment(packages.FOLDER), check=True,
                        timeout=packages.ANSWER_SECONDS)
 
-    def test_thousands_of_python_threads_poll_rarely_for_a_connection(self):
-        packages.run(packages.PYTHON, "-c", f"""if True:
-            import concurrent.futures, threading, nokv._blocking as b
-            cluster, picks = b.Cluster("127.0.0.1:{free_port()}", b.Credentials(None, "", ""), True), []
-            cluster.pick = lambda *arguments: picks.append(1) or b.Cluster.pick(cluster, *arguments)
-            session, start = b.Session(cluster, b.ThreadSlot, 2), threading.Barrier(2000)
-            def call():
-                start.wait()
-                b.block(session.now())
-            with concurrent.futures.ThreadPoolExecutor(2000) as threads:
-                calls = [threads.submit(call) for _ in range(2000)]
-            assert all("timed out" in str(call.exception()) for call in calls)
-            print(len(picks), "polls")
-            assert len(picks) < 8 * 2000 and not b.ThreadSlot.pausing""")
+    def test_python_threads_pause_longer_in_a_crowd_unless_they_renew_a_lock(self):
+        packages.run(packages.PYTHON, "-c", """if True:
+            import dataclasses, queue
+            from nokv._blocking import Cluster, Credentials, Session, ThreadSlot, block
+            from nokv._session import Attempts, Unavailable
+            cluster, asked = Cluster("127.0.0.1:1", Credentials(None, "", ""), True), queue.Queue()
+            class Recorder(ThreadSlot):
+                async def wait(self, seconds):
+                    asked.put(seconds)
+            async def pause(session):
+                await Attempts(dataclasses.replace(session, slot=Recorder)).pause(Unavailable("no answer"))
+            def seconds(others, timeout):
+                cluster.pausing = {ThreadSlot() for _ in range(others)}
+                block(pause(Session(cluster, ThreadSlot, timeout)))
+                assert len(cluster.pausing) == others
+                return int(asked.get_nowait())
+            assert (seconds(0, 60), seconds(50_100, 600), seconds(50_100, 60.5)) == (0, 50, 30)
+            Session(cluster, ThreadSlot, 600).in_background(pause)
+            assert asked.get(timeout=100) < 1""")
 
 
 class Plain(packages.Case):
