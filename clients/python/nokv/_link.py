@@ -120,6 +120,11 @@ class Link:
     def is_ready(self) -> bool:
         return self._is_admitted and not self.failure
 
+    @property
+    def backlog(self) -> int:
+        """The number of calls in the shared stream that wait for an answer."""
+        return len(self._waiting)
+
     def end(self, failure: Error) -> None:
         """Fails all calls, so that their callers repeat them elsewhere."""
         with self._ending:

@@ -54,7 +54,8 @@ class Session:
         try:
             while True:
                 link, slot = await attempts.pick(key), self.slot()
-                seconds = attempts.patience(needed)
+                # Many calls that were sent together must not time out together.
+                seconds = attempts.patience(needed + RANDOM.random() * link.backlog * STEP_SECONDS)
                 try:
                     if link.has_stream and not is_large:
                         forget = link.share(name, request, seconds, slot)
