@@ -187,7 +187,9 @@ class DB {
 
   virtual std::unique_ptr<Snapshot> NewSnapshot() = 0;
 
-  // --- Column families. Names have 1 to 255 bytes; "default" is always there.
+  // --- Column families. Names have 1 to 255 bytes; "default" is always there. With the handle of a
+  // dropped family, reads and writes return InvalidArgument, and a second drop returns NotFound.
+  // CreateColumnFamily() returns ResourceExhausted after 65,535 families since Open().
 
   virtual absl::StatusOr<ColumnFamilyHandle> CreateColumnFamily(std::string_view name) = 0;
   virtual absl::Status DropColumnFamily(ColumnFamilyHandle column_family) = 0;
@@ -218,10 +220,9 @@ class DB {
   virtual absl::Status Checkpoint(const std::string& directory) = 0;
 
   // Adds a backup of the database, as it is at this call, to a directory of backups, which may be
-  // on another disk and is created if absent. Copies only files that the directory lacks, while
-  // reads and writes go on. The first call after opening reads all files to compare them. After a
-  // crash or an error, the earlier backups are as they were. engine/backup.h restores, checks and
-  // deletes backups.
+  // on another disk and is created if absent. Reads the files that it shares with earlier backups,
+  // and copies those that are missing or damaged, while reads and writes go on. After a crash or an
+  // error, the earlier backups are intact. engine/backup.h restores, checks and deletes backups.
   virtual absl::StatusOr<BackupInfo> Backup(const std::string& directory) = 0;
 
   // Reads all tables, the values that they refer to, and the log segments kept for groups. Checks

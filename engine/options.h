@@ -29,7 +29,7 @@ class FileSystem;
 
 // The crashes that an acknowledged write survives. Both levels survive a kill -9 of the process.
 enum class Durability {
-  kProcess = 1,  // L1: survives a process crash. A power cut keeps a prefix of the writes.
+  kProcess = 1,  // L1: survives a process crash. A power cut can take the last second.
   kPower = 2,    // L2: also survives a power cut. Writes wait for a shared fdatasync.
 };
 
@@ -48,6 +48,7 @@ enum class Compression {
   kLz4 = 1,
 };
 
+// Names a column family of one database. After the family is dropped, each use returns an error.
 struct ColumnFamilyHandle {
   uint16_t id = 0;
 
@@ -70,7 +71,9 @@ struct Options {
   bool create_if_missing = true;
   bool read_only = false;  // Changes nothing on disk, and replays the log into memory.
 
-  Durability durability = Durability::kProcess;
+  // With kProcess, writes don't wait for the disk, and the log is synced at least once a second.
+  // With `groups`, the program decides when to sync instead.
+  Durability durability = Durability::kPower;
 
   // Memory budget. Memtables get a quarter, the index of value positions a seventh (with many large
   // values up to half), and the cache of table blocks the rest. The mapped log is not counted,
@@ -118,8 +121,8 @@ struct Options {
   // collection still work. 0 for none.
   uint64_t reserve_bytes = 16ull << 20;
 
-  bool verify_reads = true;     // Check values' checksums. docs/concepts/durability.md says when.
-  bool paranoid_reads = false;  // Check the checksum of a value at every read.
+  bool verify_reads = true;     // Check the checksum of each value that is read.
+  bool paranoid_reads = true;   // False: skip the check for most values that were checked before.
   bool prefer_mapping = true;   // False: use pread and pwrite instead of mapping the log.
   bool background_work = true;  // False: compact and collect only on explicit calls.
 
@@ -176,7 +179,7 @@ struct WriteOptions {
   // For callers that must not block: the write neither sleeps nor waits for a flush. Once the
   // memtables hold 25 % more than their budget, or while a bulk load is being committed, the write
   // changes nothing and returns Unavailable, which says how long to wait. Callers should accept
-  // less work while DB::WriteDelay() is high. InvalidArgument if the write has to wait for a sync.
+  // less work while DB::WriteDelay() is high. InvalidArgument with Durability::kPower.
   bool never_wait = false;
 
   // The write only replaces values by ones that are no larger, for example to set an expiry. On a

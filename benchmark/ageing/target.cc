@@ -93,7 +93,8 @@ class Cluster final : public Target {
 
 absl::StatusOr<std::unique_ptr<Target>> OpenEmbedded(const std::string& directory,
                                                      size_t value_bytes) {
-  ASSIGN_OR_RETURN(std::unique_ptr<DB> db, DB::Open({.directory = directory}));
+  ASSIGN_OR_RETURN(std::unique_ptr<DB> db,
+                   DB::Open({.directory = directory, .durability = Durability::kProcess}));
   return std::make_unique<Embedded>(std::move(db), value_bytes);
 }
 

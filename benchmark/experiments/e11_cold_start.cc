@@ -35,6 +35,7 @@ std::unique_ptr<DB> OpenStore(const std::string& directory, RecoveryReport* repo
   Options options;
   options.directory = directory;
   options.groups = true;
+  options.durability = Durability::kProcess;
   options.space_target = 2.0;
   absl::StatusOr<std::unique_ptr<DB>> db = DB::Open(options, report);
   MustBeOk(db.status(), "open the database");

@@ -25,7 +25,6 @@ Options EngineOptions(const Settings& settings) {
   options.directory = settings.workdir;
   options.durability = settings.durability;
   options.memory_bytes = settings.memory_bytes - RowCacheBytes(settings);
-  options.paranoid_reads = true;
   options.repair_damage = true;
   return options;
 }

@@ -129,7 +129,6 @@ absl::StatusOr<std::unique_ptr<DB>> OpenReadOnly(const std::string& workdir, Rec
   options.directory = workdir;
   options.create_if_missing = false;
   options.read_only = true;
-  options.paranoid_reads = true;
   options.background_work = false;
   options.memory_bytes = kMemoryBytes;
   return OpenWithHint(options, report);
@@ -142,8 +141,6 @@ absl::StatusOr<std::unique_ptr<DB>> OpenWritable(const std::string& workdir, IfM
   options.directory = workdir;
   options.create_if_missing = if_missing == IfMissing::kCreate && IsVacant(workdir);
   options.memory_bytes = kMemoryBytes;
-  // Wait until the change survives a power cut. Manual changes are rare, so this may take longer.
-  options.durability = Durability::kPower;
   RETURN_IF_ERROR(options.create_if_missing ? CheckIsNamed(workdir, "--workdir")
                                             : CheckIsDirectory(workdir));
   return OpenWithHint(options, nullptr);

@@ -40,7 +40,6 @@ absl::StatusOr<std::unique_ptr<DB>> OpenDatabase(const Settings& settings, Recov
   options.memory_bytes = settings.memory_bytes;
   options.group_log_bytes_max = settings.raft_log_bytes_max;
   options.groups = true;
-  options.paranoid_reads = true;
   options.repair_damage = true;
   options.check_owner = [directory = settings.workdir, cluster_id = settings.store.cluster_id,
                          store_id = settings.store.store_id](DB& db) {

@@ -52,6 +52,7 @@ struct NewMachine {
     db_options.memory_bytes = 4 << 20;
     db_options.environment.files = &files;
     db_options.groups = true;
+    db_options.durability = Durability::kProcess;
     ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, DB::Open(db_options));
     const PatientPd patient{
         .client = driver, .address = "pd:1", .clock = clock, .should_stop = [] { return false; }};

@@ -26,6 +26,7 @@ struct TestDatabase {
 
   TestDatabase() {
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.segment_bytes_max = 64 << 10;
     options.memory_bytes = 4 << 20;
     options.reserve_bytes = 0;

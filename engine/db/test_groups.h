@@ -37,6 +37,7 @@ struct GroupBench {
     options.reserve_bytes = 0;
     options.background_work = false;
     options.groups = true;
+    options.durability = Durability::kProcess;
     options.environment = {&files, &clock, &executor};
   }
 

@@ -103,6 +103,7 @@ TEST_CASE("the first user and new collections may come at the same time", "[back
     vfs::MemFileSystem files;
     Options options;
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.memory_bytes = 8 << 20;
     options.reserve_bytes = 0;
     options.segment_bytes_max = 1 << 20;

@@ -75,6 +75,7 @@ class Fixture {
   void Open() {
     Options options;
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.memory_bytes = 8 << 20;
     options.reserve_bytes = reserve_bytes;
     options.segment_bytes_max = 1 << 20;

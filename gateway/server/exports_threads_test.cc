@@ -14,6 +14,7 @@ namespace {
 std::unique_ptr<DB> OpenWithThreads(vfs::FileSystem& files) {
   Options options;
   options.directory = "/db";
+  options.durability = Durability::kProcess;
   options.memory_bytes = 8 << 20;
   options.reserve_bytes = 0;
   options.segment_bytes_max = 1 << 20;

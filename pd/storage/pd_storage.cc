@@ -18,7 +18,6 @@ Options DatabaseOptions(const StorageOptions& options) {
   database.durability =
       Injected(Fault::kWindowSavedWithoutSync) ? Durability::kProcess : Durability::kPower;
   database.memory_bytes = kMemoryBytes;
-  database.paranoid_reads = true;
   database.repair_damage = true;
   database.environment = options.environment;
   return database;

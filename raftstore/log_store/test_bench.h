@@ -44,6 +44,7 @@ struct Bench {
     options.reserve_bytes = 0;
     options.background_work = false;
     options.groups = true;
+    options.durability = Durability::kProcess;
     Open();
   }
 

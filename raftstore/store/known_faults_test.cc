@@ -30,6 +30,7 @@ Durable DurableOf(TestCluster& cluster, StoreId id) {
   nokv::Options engine;
   engine.directory = "/store";
   engine.groups = true;
+  engine.durability = Durability::kProcess;
   engine.background_work = false;
   engine.environment = {disk.get(), &clock, &executor};
   const auto db = DB::Open(engine);

@@ -14,6 +14,7 @@ void WithDatabase(TestCluster& cluster, StoreId id, const Use& use) {
   nokv::Options options;
   options.directory = "/store";
   options.groups = true;
+  options.durability = Durability::kProcess;
   options.background_work = false;
   options.reserve_bytes = 0;
   options.segment_bytes_max = 1 << 20;

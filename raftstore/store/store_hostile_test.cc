@@ -313,6 +313,7 @@ TEST_CASE("a database with other content is no store's, and stays as it was", "[
   nokv::Options engine;
   engine.directory = "/store";
   engine.groups = true;
+  engine.durability = Durability::kProcess;
   engine.background_work = false;
   engine.environment = {node.disk.get(), &cluster.clock(), &node.executor};
   node.db = *DB::Open(engine);

@@ -106,7 +106,8 @@ class TestCluster {
     Node& node = *nodes_.at(id);
     nokv::Options engine;
     engine.directory = "/store";
-    engine.groups = engine.repair_damage = engine.paranoid_reads = true;
+    engine.groups = engine.repair_damage = true;
+    engine.durability = Durability::kProcess;
     engine.background_work = false;
     engine.reserve_bytes = 0;
     engine.segment_bytes_max = 1 << 20;

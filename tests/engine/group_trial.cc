@@ -13,6 +13,7 @@ namespace {
 Options GroupOptions(bool map) {
   Options options = TinyOptions();
   options.groups = true;
+  options.durability = Durability::kProcess;
   options.prefer_mapping = map;
   options.log_distance_bytes_max = 96 << 10;
   options.sorted_after_scans = 0;

@@ -157,6 +157,7 @@ TEST_CASE("a head that is not its value's is found by who verifies", "[engine][f
     Options options = TinyOptions();
     options.directory = "/db";
     options.groups = true;
+    options.durability = Durability::kProcess;
     options.background_work = false;
     options.environment = {&files, &clock, &executor};
     const std::unique_ptr<DB> db = DB::Open(options).value();

@@ -9,6 +9,7 @@ namespace nokv::tests {
 Options TinyOptions() {
   Options options;
   options.directory = std::string(kDirectory);
+  options.durability = Durability::kProcess;
   options.memory_bytes = 1 << 20;
   options.value_threshold_bytes = 256;
   options.segment_bytes_max = 64 << 10;

@@ -226,6 +226,7 @@ class RestoreRun {
       RETURN_IF_ERROR(backup::CheckFitsEmbedded(*rows, *ShowCheckProgress(flags_)));
       Options options;
       options.directory = directory.work_path();
+      options.durability = Durability::kProcess;  // The directory counts only once it is finished.
       options.memory_bytes = kRestoreMemoryBytes;
       ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, DB::Open(options));
       return backup::StoreRows(*rows, *db, *progress_);

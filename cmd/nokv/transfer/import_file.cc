@@ -94,6 +94,7 @@ absl::Status FileImport::BeginDirectory() {
 absl::Status FileImport::Import() {
   Options options;
   options.directory = directory_->work_path();
+  options.durability = Durability::kProcess;  // The directory counts only once it is finished.
   options.memory_bytes = kImportEngineBytes;
   const absl::StatusOr<std::unique_ptr<DB>> db = DB::Open(options);
   RETURN_IF_ERROR(Explain(db.status()));

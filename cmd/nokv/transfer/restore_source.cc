@@ -55,6 +55,7 @@ absl::Status RestoreSource::OpenScratch() {
                                                          backup::NewDirectory::Leftovers::kRemove));
   Options options;
   options.directory = staging_->work_path();
+  options.durability = Durability::kProcess;  // Scratch data.
   options.memory_bytes = kScratchMemoryBytes;
   options.prefer_mapping = false;
   ::chmod(options.directory.c_str(), S_IRWXU);  // The changes are not encrypted here.

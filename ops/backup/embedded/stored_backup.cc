@@ -123,7 +123,6 @@ class OpenBackup final : public StoredBackup {
     Options options;
     options.directory = files_.directory();
     options.read_only = true;
-    options.paranoid_reads = true;
     options.background_work = false;
     options.memory_bytes = kStoredBackupMemoryBytes;
     options.environment.files = &files_;

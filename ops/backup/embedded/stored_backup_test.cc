@@ -14,6 +14,7 @@ namespace {
 void MakeTwoBackups(vfs::FileSystem& files) {
   Options options;
   options.directory = "/db";
+  options.durability = Durability::kProcess;
   options.environment.files = &files;
   options.background_work = false;
   options.memory_bytes = 4 << 20;

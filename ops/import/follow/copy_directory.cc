@@ -23,6 +23,7 @@ absl::StatusOr<std::unique_ptr<CopyDirectory>> CopyDirectory::Open(const FollowO
 Options CopyDirectory::EngineOptions() {
   Options options = options_.database;
   options.directory = directory_->work_path();
+  options.durability = Durability::kProcess;  // Only the records of progress wait for a sync.
   options.environment.files = &options_.files;
   options.environment.clock = &clock_;
   return options;

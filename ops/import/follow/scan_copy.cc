@@ -48,6 +48,7 @@ absl::Status ScanCopy::OpenSeenKeys() {
   }
   Options options;
   options.directory = parts_.directory;
+  options.durability = Durability::kProcess;  // Scratch data.
   options.memory_bytes = kSeenKeysEngineBytes;
   options.reserve_bytes = 0;
   options.prefer_mapping = false;  // Mapped pages would count as memory of the process.

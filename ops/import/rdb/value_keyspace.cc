@@ -133,6 +133,7 @@ absl::Status ValueKeyspace::WriteChanges() {
   if (db_ == nullptr) {
     Options options;
     options.directory = options_.directory;
+    options.durability = Durability::kProcess;  // Scratch data.
     options.memory_bytes = kScratchEngineBytes;
     options.reserve_bytes = 0;
     options.sorted_after_scans = UINT32_MAX;

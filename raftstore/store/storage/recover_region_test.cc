@@ -21,6 +21,7 @@ class Offline {
   Offline(TestCluster& cluster, StoreId id) : node_(cluster.node(id)) {
     nokv::Options options;
     options.directory = "/store";
+    options.durability = Durability::kProcess;
     options.create_if_missing = false;
     options.background_work = false;
     options.reserve_bytes = 0;

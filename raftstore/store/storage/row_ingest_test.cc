@@ -24,6 +24,7 @@ struct Replica {
     Options options;
     options.directory = "/db";
     options.groups = true;
+    options.durability = Durability::kProcess;
     options.background_work = false;
     options.reserve_bytes = 0;
     options.environment = {&files, &clock, &executor};

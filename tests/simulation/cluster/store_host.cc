@@ -165,7 +165,8 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
   Process& process = *running_;
   nokv::Options engine = options_.engine;
   engine.directory = "/store";
-  engine.groups = engine.repair_damage = engine.paranoid_reads = true;
+  engine.groups = engine.repair_damage = true;
+  engine.durability = Durability::kProcess;
   engine.environment = {
       .files = &process.files, .clock = &process.clock, .executor = &process.disk_executor};
   ASSIGN_OR_RETURN(process.db, DB::Open(engine));
