@@ -67,14 +67,6 @@ std::vector<AgedFinding> JudgeMembers(const MembersResponse& view) {
     out.push_back({{Level::kOutage, "PD has no leader",
                     "if this lasts, check the network between the members of PD"}});
   }
-  if (view.other_cluster_id() != 0) {
-    out.push_back(
-        {{Level::kProblem,
-          fmt::format("processes of cluster {:016x} expect their PD at the address of PD member {}",
-                      view.other_cluster_id(), view.member_id()),
-          "stop them if they are left over; if not, see \"A second cluster by accident\" in "
-          "docs/operate/pd.md"}});
-  }
   for (const MemberStatus& member : view.members()) {
     if (!member.is_silent()) continue;
     out.push_back({{Level::kProblem, NameOfMember(member) + " is silent (unreachable)",

@@ -310,9 +310,7 @@ absl::StatusOr<v1::MembersResponse> Member::GetMembers(const v1::MembersRequest&
       {.cluster_id = request.store_cluster_id(), .is_store = true, .id = request.store_id()});
   // No client should choose a stopped PD. Its own stores must, to get their refusal.
   if (request.store_cluster_id() != storage_->cluster_id()) RETURN_IF_ERROR(CheckNotStopped());
-  v1::MembersResponse response = View();
-  response.set_other_cluster_id(guard_.other_cluster_id());
-  return response;
+  return View();
 }
 
 v1::MembersResponse Member::View() {
@@ -360,6 +358,7 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
       if (is_empty) return answer(v1::JoinGroupResponse());
       return Call(&Membership::Join, std::move(*request.mutable_join()), std::move(answer));
     }
+    case v1::MemberRequest::kInit:
     case v1::MemberRequest::CALL_NOT_SET:
       break;
   }

@@ -105,7 +105,6 @@ TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[
   if (stores == 1) site.Run(absl::Minutes(11));
   site.Claim(1, stores);
   REQUIRE_OK(site.host(1).member()->CheckServes());
-  REQUIRE(site.host(1).View().other_cluster_id() == kOtherCluster);
   site.Claim(1, stores + 1);
   REQUIRE_THAT(site.Timestamp(1).ToString(), Contains("--expect-cluster-id"));
 
