@@ -8,6 +8,7 @@
 #include "ops/health/findings.h"
 #include "ops/health/member_health.h"
 #include "ops/health/summary.h"
+#include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
@@ -93,7 +94,7 @@ std::vector<Figure> Gauges(const pd::PlacementStats& from) {
        pd::PhysicalMs(backup.snapshot_ts) / 1000},
       {"continuous_backup_timestamp_seconds",
        "Unix time up to which the slowest continuous backup can restore; 0 without one",
-       pd::PhysicalMs(from.gc.continuous_backup.value_or(pd::GcHold()).start_ts) / 1000},
+       pd::PhysicalMs(from.gc.SlowestContinuousBackup().start_ts) / 1000},
       {"last_backup_size_bytes", "Size of the files of the last backup", backup.size_bytes},
       {"last_backup_duration_seconds", "How long the last backup took", backup.duration_ms / 1000},
   };
@@ -251,6 +252,19 @@ void AddGauges(const std::vector<Figure>& figures, Families& out) {
   }
 }
 
+void AddFollowers(const std::vector<pd::GcHold>& holds, Families& out) {
+  auto lags = daemon::GaugeFamily({"nokv_pd_continuous_backup_lag_seconds",
+                                   "Age of the newest state that a follower can restore"});
+  const uint64_t now_ms = SystemClock().WallMillis();
+  for (const pd::GcHold& hold : holds) {
+    const pd::BackupFollower follower = pd::FollowerOfHold(hold.name);
+    daemon::AddValue(
+        lags, Number(now_ms - std::min(now_ms, pd::PhysicalMs(hold.start_ts))) * 1e-3,
+        {{"place", std::string(follower.place)}, {"follower", std::string(follower.id)}});
+  }
+  out.push_back(std::move(lags));
+}
+
 void AddCluster(pd::PlacementDriver& pd, Families& out) {
   const pd::PlacementStats stats = pd.GetStats();
   for (const Figure& figure : Counters(stats)) {
@@ -258,6 +272,7 @@ void AddCluster(pd::PlacementDriver& pd, Families& out) {
                                   Number(figure.value)));
   }
   AddGauges(Gauges(stats), out);
+  AddFollowers(stats.gc.continuous_backups, out);
   auto stores = daemon::GaugeFamily({"nokv_pd_stores", "Stores by their state"});
   for (const auto& [state, count] : StoresByState(stats)) {
     daemon::AddValue(stores, Number(count), {{"state", state}});

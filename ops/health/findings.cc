@@ -273,15 +273,19 @@ void AddGateways(const StatusResponse& status, Findings& out) {
        "solve the cluster's problems first; the gateway's /readyz and its log say more"});
 }
 
-void AddLaggingBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) {
-  const pd::v1::GcHold& hold = status.continuous_backup();
-  if (hold.start_ts() == 0 || now_ms <= pd::PhysicalMs(hold.start_ts()) + pd::kFollowLagMsMax)
-    return;
-  out.push_back({Level::kWarning,
-                 fmt::format("the continuous backup to {} lags by more than {}",
-                             pd::PlaceOfFollowHold(hold.name()), RoughTime(pd::kFollowLagMsMax)),
-                 "start `nokv backup follow`, or read its log; if it has ended for good, run it "
-                 "with --forget"});
+void AddLaggingBackups(const StatusResponse& status, uint64_t now_ms, Findings& out) {
+  for (const pd::v1::GcHold& hold : ContinuousBackupsOf(status)) {
+    if (now_ms <= pd::PhysicalMs(hold.start_ts()) + pd::kFollowLagMsMax) continue;
+    const pd::BackupFollower follower = pd::FollowerOfHold(hold.name());
+    const bool has_id = !follower.id.empty();
+    out.push_back({Level::kWarning,
+                   fmt::format("the continuous backup to {}{} lags by more than {}", follower.place,
+                               has_id ? fmt::format(" (follower {})", follower.id) : "",
+                               RoughTime(pd::kFollowLagMsMax)),
+                   fmt::format("start `nokv backup follow`, or read its log; if it has ended for "
+                               "good, run it with --forget{}{}",
+                               has_id ? " --follower " : "", follower.id)});
+  }
 }
 
 void AddOldBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) {
@@ -293,6 +297,12 @@ void AddOldBackup(const StatusResponse& status, uint64_t now_ms, Findings& out) 
 }
 
 }  // namespace
+
+std::vector<pd::v1::GcHold> ContinuousBackupsOf(const StatusResponse& status) {
+  const auto& holds = status.continuous_backups();
+  if (holds.empty() && status.has_continuous_backup()) return {status.continuous_backup()};
+  return {holds.begin(), holds.end()};
+}
 
 bool IsFull(const StoreStatus& store) { return !store.is_silent() && store.stats().is_disk_full(); }
 
@@ -398,7 +408,7 @@ Findings FindingsOf(const StatusResponse& status, const pd::v1::MembersResponse&
   AddCrowdedPlaces(status, out);
   for (Finding& finding : StalledTaskFindings(status)) out.push_back(std::move(finding));
   AddGateways(status, out);
-  AddLaggingBackup(status, now_ms, out);
+  AddLaggingBackups(status, now_ms, out);
   AddOldBackup(status, now_ms, out);
   for (Finding& finding : SecurityFindings(ReportsOf(status, members), now_ms)) {
     out.push_back(std::move(finding));

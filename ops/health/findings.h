@@ -31,6 +31,9 @@ uint64_t DiskBytes(const pd::v1::StoreStats& stats);
 // Returns "up", "not_ready" or "silent".
 std::string_view GatewayState(const pd::v1::GatewayStatus& gateway);
 
+// Returns the hold of each follower. An older PD reports only the one that lags most.
+std::vector<pd::v1::GcHold> ContinuousBackupsOf(const pd::v1::StatusResponse& status);
+
 // Returns one finding for each kind of trouble, the worst first: "regions 1, 4 have no leader".
 std::vector<Finding> FindingsOf(const pd::v1::StatusResponse& status,
                                 const pd::v1::MembersResponse& members, uint64_t now_ms);

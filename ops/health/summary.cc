@@ -127,7 +127,7 @@ Indicator LastBackup(const pd::v1::StatusResponse& status, uint64_t now_ms) {
   Indicator indicator = BackupIndicator(stored_ms, now_ms);
   if (now_ms > stored_ms + pd::kFollowLagMsMax) indicator.level = Level::kWarning;
   indicator.detail = fmt::format("continuous, to {}; full backup: {}",
-                                 pd::PlaceOfFollowHold(hold.name()), full.value);
+                                 pd::FollowerOfHold(hold.name()).place, full.value);
   return indicator;
 }
 

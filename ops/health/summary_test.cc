@@ -271,6 +271,21 @@ TEST_CASE("a continuous backup shows its lag", "[answers]") {
         Lines{"warning: the continuous backup to s3://b/p lags by more than 1 min"});
 }
 
+TEST_CASE("each follower that lags is named, also among places of one name", "[answers]") {
+  Cluster cluster;
+  for (const uint64_t hour : {1U, 2U, 3U}) {
+    pd::v1::GcHold& hold = *cluster.status.add_continuous_backups();
+    hold.set_name("nokv-follow/s3://b/p#0000000" + std::to_string(hour));
+    hold.set_start_ts(hour * kHourMs << 18);
+  }
+  CHECK(
+      cluster.Findings(3 * kHourMs) ==
+      Lines{
+          "warning: the continuous backup to s3://b/p (follower 00000001) lags by more than 1 min",
+          "warning: the continuous backup to s3://b/p (follower 00000002) lags by more than 1 "
+          "min"});
+}
+
 TEST_CASE("gateways, repairs and old backups are only warnings", "[answers]") {
   Cluster cluster;
   cluster.AddGateway("a:1");

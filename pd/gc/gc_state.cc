@@ -56,6 +56,13 @@ GcProgress GcProgressOf(const Cluster& cluster, uint64_t told_limit_ts) {
 
 bool GcStatus::is_stalled() const { return delete_behind_ms > 2 * lag_ms + kStalledMarginMs; }
 
+GcHold GcStatus::SlowestContinuousBackup() const {
+  const auto slowest =
+      std::min_element(continuous_backups.begin(), continuous_backups.end(),
+                       [](const GcHold& a, const GcHold& b) { return a.start_ts < b.start_ts; });
+  return slowest == continuous_backups.end() ? GcHold() : *slowest;
+}
+
 std::string GcStatus::Explain() const {
   if (limits.limit_ts == 0) return "old versions are kept until the cluster has version 2";
   std::string text = fmt::format("the GC limit is {} s behind", limit_behind_ms / 1000);
@@ -151,8 +158,11 @@ uint64_t GcState::WantedLimit(uint64_t pd_ms) const {
 const GcHold* GcState::OldestHold(uint64_t pd_ms) const {
   const GcHold* oldest = nullptr;
   for (const auto& [name, held] : holds_) {
-    const bool would_yield = is_disk_full_ || held.hold.start_ts < limits_.limit_ts ||
-                             BehindMs(held.hold.start_ts, pd_ms) > held.hold.ttl_ms;
+    // A full disk needs the space soon, but a short outage of a bucket must not cost any history.
+    const uint64_t lag_ms_max =
+        is_disk_full_ ? std::min(held.hold.ttl_ms, kFollowLagMsMax) : held.hold.ttl_ms;
+    const bool would_yield =
+        held.hold.start_ts < limits_.limit_ts || BehindMs(held.hold.start_ts, pd_ms) > lag_ms_max;
     if (would_yield && IsFollowHold(held.hold)) continue;
     if (oldest == nullptr || held.hold.start_ts < oldest->start_ts) oldest = &held.hold;
   }
@@ -185,9 +195,7 @@ GcStatus GcState::StatusAt(uint64_t pd_ms) const {
   const GcHold* const oldest = OldestHold(pd_ms);
   if (oldest != nullptr && oldest->start_ts < WantedLimit(pd_ms)) status.held_by = *oldest;
   for (const auto& [name, held] : holds_) {
-    std::optional<GcHold>& slowest = status.continuous_backup;
-    if (!IsFollowHold(held.hold)) continue;
-    if (!slowest || held.hold.start_ts < slowest->start_ts) slowest = held.hold;
+    if (IsFollowHold(held.hold)) status.continuous_backups.push_back(held.hold);
   }
   if (limits_.limit_ts == 0) return status;
   status.limit_behind_ms = BehindMs(limits_.limit_ts, pd_ms);

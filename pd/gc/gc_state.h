@@ -96,7 +96,10 @@ struct GcStatus {
   std::optional<GcHold> held_by = {};        // The oldest hold, if it limits `limit_ts`.
   std::optional<GcProgress> waits_for = {};  // Set if regions limit `delete_ts`.
   uint64_t short_lag_ms = 0;                 // The lag that applies because a disk is full, or 0.
-  std::optional<GcHold> continuous_backup = {};  // The oldest hold of pd/follow_hold.h.
+  std::vector<GcHold> continuous_backups = {};  // The holds of pd/follow_hold.h, by name.
+
+  // Returns an empty hold if there is no continuous backup.
+  GcHold SlowestContinuousBackup() const;
 
   // True if the delete limit is so far behind that an administrator should find the reason.
   bool is_stalled() const;

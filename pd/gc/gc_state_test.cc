@@ -62,11 +62,23 @@ TEST_CASE("a continuous backup's hold yields to its age and a full disk, but sta
   CHECK(gc.limits().limit_ts == At(later_ms + 4 * kMinute));
 
   CHECK(gc.Expire(10'000 * kMinute).empty());
-  REQUIRE(
-      gc.Hold({.name = "nokv-follow/b", .start_ts = At(later_ms), .ttl_ms = kMinute}, 0).value());
-  CHECK(gc.StatusAt(later_ms).continuous_backup == hold);
+  const GcHold other{.name = "nokv-follow/b", .start_ts = At(later_ms), .ttl_ms = kMinute};
+  REQUIRE(gc.Hold(other, 0).value());
+  CHECK(gc.StatusAt(later_ms).continuous_backups == std::vector<GcHold>{hold, other});
+  CHECK(gc.StatusAt(later_ms).SlowestContinuousBackup() == hold);
   REQUIRE(gc.Hold({.name = hold.name}, 0).value());
-  CHECK(gc.StatusAt(later_ms).continuous_backup.value().name == "nokv-follow/b");
+  CHECK(gc.StatusAt(later_ms).SlowestContinuousBackup() == other);
+}
+
+TEST_CASE("a full disk leaves a continuous backup a minute to catch up", "[pd][gc]") {
+  GcState gc({.lag_ms = 10 * kMinute});
+  const GcHold hold{.name = "nokv-follow/a", .start_ts = At(kNowMs), .ttl_ms = 60 * kMinute};
+  REQUIRE(gc.Hold(hold, 0).value());
+  gc.SetFullDisk(true, UINT64_MAX);
+  gc.Advance(kNowMs + kMinute, {});
+  CHECK(gc.limits().limit_ts == hold.start_ts);
+  gc.Advance(kNowMs + kMinute + kSecond, {});
+  CHECK(gc.limits().limit_ts == At(kNowMs + 56 * kSecond));
 }
 
 TEST_CASE("the limit follows PD's time in steps of a tenth of the lag", "[pd][gc]") {

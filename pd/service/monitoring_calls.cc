@@ -28,10 +28,10 @@ void FillStatus(PlacementDriver& driver, v1::StatusResponse* proto) {
     proto->mutable_restore()->clear_progress();
   }
   if (stats.last_backup.has_value()) Fill(*stats.last_backup, proto->mutable_last_backup());
-  if (const std::optional<GcHold>& hold = stats.gc.continuous_backup) {
-    proto->mutable_continuous_backup()->set_name(hold->name);
-    proto->mutable_continuous_backup()->set_start_ts(hold->start_ts);
-    proto->mutable_continuous_backup()->set_ttl_ms(hold->ttl_ms);
+  for (const GcHold& hold : stats.gc.continuous_backups)
+    Fill(hold, proto->add_continuous_backups());
+  if (!stats.gc.continuous_backups.empty()) {
+    Fill(stats.gc.SlowestContinuousBackup(), proto->mutable_continuous_backup());
   }
   if (stats.tolerance.has_value()) Fill(*stats.tolerance, proto->mutable_tolerance());
 }

@@ -344,6 +344,12 @@ void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto) {
   }
 }
 
+void Fill(const GcHold& hold, v1::GcHold* proto) {
+  proto->set_name(hold.name);
+  proto->set_start_ts(hold.start_ts);
+  proto->set_ttl_ms(hold.ttl_ms);
+}
+
 void Fill(const Diagnosis& diagnosis, v1::DiagnoseResponse* proto) {
   proto->set_is_paused(diagnosis.is_paused);
   proto->set_explanation(diagnosis.balance.Explain());
@@ -354,12 +360,7 @@ void Fill(const Diagnosis& diagnosis, v1::DiagnoseResponse* proto) {
   proto->set_gc_limit_ts(diagnosis.gc.limits.limit_ts);
   proto->set_gc_delete_ts(diagnosis.gc.limits.delete_ts);
   proto->set_gc_explanation(diagnosis.gc.Explain());
-  for (const GcHold& hold : diagnosis.gc_holds) {
-    v1::GcHold* const shown = proto->add_gc_holds();
-    shown->set_name(hold.name);
-    shown->set_start_ts(hold.start_ts);
-    shown->set_ttl_ms(hold.ttl_ms);
-  }
+  for (const GcHold& hold : diagnosis.gc_holds) Fill(hold, proto->add_gc_holds());
   for (const StoreVerdict& verdict : diagnosis.balance.stores) {
     v1::StoreDiagnosis* const store = proto->add_stores();
     store->mutable_store()->set_id(verdict.store);

@@ -32,6 +32,7 @@ void Fill(const Route& route, v1::Route* proto);
 void Fill(const Operator& op, v1::Order* proto);
 void Fill(const StoreHeartbeatReply& reply, v1::StoreHeartbeatResponse* proto);
 void Fill(RegionId id, const RegionOutcome& outcome, v1::RegionOutcome* proto);
+void Fill(const GcHold& hold, v1::GcHold* proto);
 void Fill(const Diagnosis& diagnosis, v1::DiagnoseResponse* proto);
 void Fill(const Health& health, v1::StatusResponse* proto);
 void Fill(const SchedulingStatus& scheduling, v1::Scheduling* proto);

@@ -139,9 +139,29 @@ Json LastBackupJson(const StatusResponse& status, uint64_t now_ms) {
 
 Json ContinuousBackupJson(const pd::v1::GcHold& hold, uint64_t now_ms) {
   if (hold.start_ts() == 0) return nullptr;
-  return {{"backups", pd::PlaceOfFollowHold(hold.name())},
+  const pd::BackupFollower follower = pd::FollowerOfHold(hold.name());
+  return {{"backups", follower.place},
+          {"follower", follower.id},
           {"timestamp", hold.start_ts()},
           {"lag_seconds", MsSince(pd::PhysicalMs(hold.start_ts()), now_ms) / 1'000}};
+}
+
+Json ContinuousBackupsJson(const StatusResponse& status, uint64_t now_ms) {
+  Json all = Json::array();
+  for (const pd::v1::GcHold& hold : health::ContinuousBackupsOf(status)) {
+    all.push_back(ContinuousBackupJson(hold, now_ms));
+  }
+  return all;
+}
+
+std::string ContinuousBackupsText(const StatusResponse& status, uint64_t now_ms) {
+  TextTable table({{"CONTINUOUS BACKUP", Align::kLeft}, {"FOLLOWER", Align::kLeft}, {"LAG"}});
+  for (const pd::v1::GcHold& hold : status.continuous_backups()) {
+    const pd::BackupFollower follower = pd::FollowerOfHold(hold.name());
+    table.AddRow({std::string(follower.place), std::string(follower.id.empty() ? "-" : follower.id),
+                  AgeText(MsSince(pd::PhysicalMs(hold.start_ts()), now_ms))});
+  }
+  return table.ToString();
 }
 
 std::string GatewaysText(const StatusResponse& status) {
@@ -270,6 +290,7 @@ std::string StatusText(const StatusResponse& status, const std::string& pd_addre
   if (is_group) text += "\n" + MembersText(members);
   text += "\n" + StoresText(status);
   if (status.gateways_size() > 0) text += "\n" + GatewaysText(status);
+  if (status.continuous_backups_size() > 1) text += "\n" + ContinuousBackupsText(status, now_ms);
   if (status.regions_without_leader() > 0) {
     text += "\n" + WithoutLeaderText(status) + MoreText(status.regions_without_leader());
   }
@@ -300,6 +321,7 @@ Json StatusJson(const StatusResponse& status, const std::string& pd_address,
                   {"restore", RestoreJson(status, now_ms)},
                   {"last_backup", LastBackupJson(status, now_ms)},
                   {"continuous_backup", ContinuousBackupJson(status.continuous_backup(), now_ms)},
+                  {"continuous_backups", ContinuousBackupsJson(status, now_ms)},
                   {"stores", Json::array()},
                   {"gateways", GatewaysJson(status)},
                   {"without_leader", Json::array()},

@@ -125,8 +125,9 @@ absl::Status FollowCluster(const BackupFlags& flags, absl::Duration period, absl
     ASSIGN_OR_RETURN(const auto status,
                      calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest()));
     if (status.has_continuous_backup()) {
-      calls.progress().Say(fmt::format("the continuous backup to {} is still expected",
-                                       pd::PlaceOfFollowHold(status.continuous_backup().name())));
+      calls.progress().Say(
+          fmt::format("the continuous backup to {} is still expected",
+                      pd::FollowerOfHold(status.continuous_backup().name()).place));
     }
     PrintLine(flags.json ? JsonText({{"forgotten", place}})
                          : "the cluster expects no continuous backup to " + place);
