@@ -33,10 +33,9 @@
 namespace nokv {
 
 struct TransactionOptions {
-  // Memory limit of a transaction: the keys that it read, the keys and values that it wrote, and
-  // about 64 bytes for each key. Each row that an iterator visits counts as a read key. A read that
-  // exceeds the limit returns ResourceExhausted. After a write that exceeds it, Commit() does. This
-  // also limits how long a commit can block other writes.
+  // Limit for the keys and values that a transaction writes, with about 64 bytes for each key.
+  // Above it, Commit() returns ResourceExhausted. Reads may use as much memory again. Above that,
+  // close reads are joined to ranges, so the commit also conflicts with writes between them.
   uint64_t bytes_max = 64ull << 20;
 };
 
@@ -72,7 +71,7 @@ class Transaction {
     Add({ChangeKind::kSet, column_family, 0, key, value, {}, ttl});
   }
 
-  // The key expires at `expiry_ms`, in Unix milliseconds.
+  // The key expires at `expiry_ms`, in Unix milliseconds: see WriteBatch::SetWithExpiry().
   void SetWithExpiry(std::string_view key, std::string_view value, uint64_t expiry_ms,
                      ColumnFamilyHandle column_family = kDefaultColumnFamily) {
     Add({ChangeKind::kSet, column_family, expiry_ms, key, value});

@@ -34,7 +34,8 @@ class WriteBatch {
     Add({ChangeKind::kSet, column_family, 0, key, value});
   }
 
-  // The key expires at `expiry_ms`, in Unix milliseconds.
+  // The key expires at `expiry_ms`, in Unix milliseconds. DB::Write() returns InvalidArgument for a
+  // past date before September 2001 (10^12), because that is probably a duration.
   void SetWithExpiry(std::string_view key, std::string_view value, uint64_t expiry_ms,
                      ColumnFamilyHandle column_family = kDefaultColumnFamily) {
     Add({ChangeKind::kSet, column_family, expiry_ms, key, value});

@@ -38,8 +38,21 @@ constexpr uint64_t NextExact(uint64_t timestamp) {
   return (timestamp + step - 1) / step * step;
 }
 
-// How many exact timestamps a small call gets near `timestamp`.
-constexpr uint64_t ExactPerCall(uint64_t timestamp) { return kSmallCallMax / ExactStep(timestamp); }
+// Exact timestamps alternate: one can start a transaction, and the next one is *marked* for
+// commits. A start identifies its transaction, so it must not be a version that many clients have
+// read.
+constexpr bool IsCommitMarked(uint64_t timestamp) {
+  return timestamp % (2 * ExactStep(timestamp)) == ExactStep(timestamp);
+}
+
+// So many consecutive timestamps near `timestamp` have one for a start and one for a commit.
+constexpr uint64_t PairStep(uint64_t timestamp) { return 2 * ExactStep(timestamp); }
+
+// The first timestamp for a commit from `timestamp` on.
+constexpr uint64_t NextForCommit(uint64_t timestamp) {
+  const uint64_t exact = NextExact(timestamp);
+  return IsCommitMarked(exact) ? exact : NextExact(exact + 1);
+}
 
 // Consecutive timestamps within one millisecond.
 struct TimestampRange {

@@ -14,6 +14,7 @@
 //   4  regions that split, merge and sleep; PD's records of borders and of its settings
 //   5  watches: locks have floors, and stores confirm each other's hibernated leaders; locks and
 //      commit records with an author
+//   6  all stores mark commit timestamps (pd/timestamp.h); PD's record of when that began
 //
 // To add a version, raise kClusterVersionMax, add a line here, and add a constant below for each
 // feature that the version allows. The leader checks the constant before it proposes.
@@ -29,7 +30,7 @@ namespace nokv {
 inline constexpr uint32_t kClusterVersionMin = 1;
 
 // The highest version that this program supports.
-inline constexpr uint32_t kClusterVersionMax = 5;
+inline constexpr uint32_t kClusterVersionMax = 6;
 
 // The lowest cluster version at which each of these may be used.
 inline constexpr uint32_t kTransactionsVersion = 2;  // Entries of transactions and of their GC.
@@ -43,5 +44,6 @@ inline constexpr uint32_t kMergesVersion = 4;
 inline constexpr uint32_t kSleepVersion = 4;
 inline constexpr uint32_t kWatchVersion = 5;
 inline constexpr uint32_t kAuthorsVersion = 5;
+inline constexpr uint32_t kCommitMarksVersion = 6;
 
 }  // namespace nokv

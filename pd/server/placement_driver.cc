@@ -186,6 +186,7 @@ absl::StatusOr<StoreHeartbeatReply> PlacementDriver::HandleStoreHeartbeat(
     if (state_.cluster.RaiseVersion(now_ms)) {
       // Save all stores again, because from some versions on their records have more fields.
       for (const auto& [store, state] : state_.cluster.stores()) state_.dirty_stores.insert(store);
+      state_.BeginCommitMarksLocked();
     }
     reply.first_regions = growth_.FirstRegionsForLocked(id);
     reply.empty_regions = state_.cluster.EmptyRegionsFor(id);

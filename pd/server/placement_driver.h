@@ -134,8 +134,10 @@ class PlacementDriver {
 
   uint64_t cluster_id() const { return cluster_id_; }
 
-  // See TsoResponse.
+  // See TsoResponse for these two.
   uint64_t history_ts() const { return state_.history_ts; }
+
+  uint64_t commit_marks_ts() const { return state_.commit_marks_ts; }
 
   // Returns FailedPrecondition, with both IDs, if PD serves another cluster.
   absl::Status CheckClusterId(uint64_t cluster_id) const;

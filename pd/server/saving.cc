@@ -54,6 +54,7 @@ StateChanges SharedState::TakeChangesLocked(const std::set<RegionId>& regions) {
     if (version < kStoreRecord2Version) record.incarnation = 0;
   }
   if (version != saved_version) changes.cluster_version = version;
+  if (version != saved_version && commit_marks_ts != 0) changes.commit_marks_ts = commit_marks_ts;
   if (gc.limits() != saved_gc_limits) changes.gc_limits = gc.limits();
   if (IsHistoryDueLocked()) changes.history_ts = history_ts.load();
   saving_gc_holds_ = std::exchange(dirty_gc_holds, {});

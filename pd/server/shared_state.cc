@@ -40,6 +40,7 @@ SharedState::SharedState(const PlacementOptions& settings, const PlacementEnviro
       // A PD that replaces a lost one doesn't know which restores there have been.
       history_ts(std::max<uint64_t>(saved.history_ts,
                                     options.timestamp_start > 1 ? options.timestamp_start : 0)),
+      commit_marks_ts(saved.commit_marks_ts),
       tasks(env.executor),
       cluster(options.liveness),
       operators(options.operators),
@@ -53,6 +54,13 @@ SharedState::SharedState(const PlacementOptions& settings, const PlacementEnviro
 // The next batch saves it. So it is durable no later than the change that has caused it.
 void SharedState::BeginHistoryLocked(uint64_t now_ts) {
   history_ts = std::max(now_ts, history_ts + 1);
+}
+
+// Older stores may have begun transactions with any timestamp so far, and these must still commit.
+void SharedState::BeginCommitMarksLocked() {
+  if (commit_marks_ts != 0 || cluster.version() < kCommitMarksVersion) return;
+  const uint64_t lead_ms = timestamps.LeadMs();
+  commit_marks_ts = MakeTimestamp(timestamps.NowMs() + lead_ms + 1, 0);
 }
 
 uint64_t SharedState::NowMs() const { return env.clock.MonotonicNanos() / 1'000'000; }

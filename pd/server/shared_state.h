@@ -125,6 +125,7 @@ class SharedState {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void NoteChangesLocked(const Applied& applied) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void BeginHistoryLocked(uint64_t now_ts) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void BeginCommitMarksLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
 
   // --- Saving changes (saving.cc).
   bool HasDirtyLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
@@ -146,8 +147,9 @@ class SharedState {
   IdAllocator ids;
   std::atomic<uint64_t> timestamps_given{0};
   std::atomic<uint64_t> ids_given{0};
-  std::atomic<uint64_t> history_ts;  // See TsoResponse. It changes only with `mutex`.
-  TaskGroup tasks;                   // The owner closes it before any part is destroyed.
+  std::atomic<uint64_t> history_ts;       // See TsoResponse. It changes only with `mutex`.
+  std::atomic<uint64_t> commit_marks_ts;  // The same.
+  TaskGroup tasks;                        // The owner closes it before any part is destroyed.
 
   Mutex mutex;
   Cluster cluster ABSL_GUARDED_BY(mutex);

@@ -202,9 +202,10 @@ absl::StatusOr<users::Change> UserChangeFrom(const v1::ChangeUsersRequest& reque
   return change;
 }
 
-v1::TsoResponse ResponseOf(const TimestampRange& range, uint64_t history_ts) {
+v1::TsoResponse ResponseOf(const TimestampRange& range, const PlacementDriver& driver) {
   v1::TsoResponse response;
-  response.set_history_ts(history_ts);
+  response.set_history_ts(driver.history_ts());
+  response.set_commit_marks_ts(driver.commit_marks_ts());
   response.set_first_timestamp(range.first);
   response.set_count(static_cast<uint32_t>(range.count));
   return response;
@@ -417,12 +418,12 @@ void Service::Tso(v1::TsoRequest request, Reply<v1::TsoResponse> reply) {
   if (!range.ok()) {
     reply(range.status());
   } else if (range->has_value()) {
-    reply(ResponseOf(**range, driver_.history_ts()));
+    reply(ResponseOf(**range, driver_));
   } else {
     OnExecutor<v1::TsoResponse>(
         std::move(reply), [this, count]() -> absl::StatusOr<v1::TsoResponse> {
           ASSIGN_OR_RETURN(const TimestampRange saved, driver_.GetTimestamps(count));
-          return ResponseOf(saved, driver_.history_ts());
+          return ResponseOf(saved, driver_);
         });
   }
 }

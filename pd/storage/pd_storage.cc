@@ -120,6 +120,8 @@ absl::Status PdStorage::Load(SavedState* found) {
       ASSIGN_OR_RETURN(found->gc_limits, DecodeGcLimits(value));
     } else if (key == kHistoryKey) {
       ASSIGN_OR_RETURN(found->history_ts, DecodeMark(key, value));
+    } else if (key == kCommitMarksKey) {
+      ASSIGN_OR_RETURN(found->commit_marks_ts, DecodeMark(key, value));
     } else if (key == kFounderKey) {
       ASSIGN_OR_RETURN(found->founder, DecodeFounder(value));
     } else if (key == kSchedulingKey) {

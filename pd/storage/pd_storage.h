@@ -55,6 +55,7 @@ struct SavedState {
   std::optional<BackupNote> last_backup = {};
   SavedUsers user_records = {};
   uint64_t history_ts = 0;
+  uint64_t commit_marks_ts = 0;
 };
 
 class PdStorage final : public StateWriter {

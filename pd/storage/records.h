@@ -14,6 +14,7 @@
 //                                   may end with " @stage " and a decimal timestamp.
 //   "n"                 last backup   version, timestamp, size in bytes, duration in milliseconds
 //   "y"                 history     version, timestamp of its start; from cluster version 5 on
+//   "k"                 commit marks   version, timestamp of their start; from cluster version 6 on
 //   "b" key             kept border   version
 //   "m" id (8 bytes, big-endian)  version, the store that a region's replica leaves, its new store
 //   "r" id (8 bytes, big-endian)  version, region
@@ -66,6 +67,7 @@ inline constexpr std::string_view kSchedulingKey = "p";
 inline constexpr std::string_view kRestoreKey = "x";
 inline constexpr std::string_view kLastBackupKey = "n";
 inline constexpr std::string_view kHistoryKey = "y";
+inline constexpr std::string_view kCommitMarksKey = "k";
 inline constexpr char kBoundaryPrefix = 'b';
 inline constexpr char kGcHoldPrefix = 'h';
 inline constexpr char kMovePrefix = 'm';

@@ -43,6 +43,9 @@ absl::Status StateWriter::Save(const StateChanges& changes) {
   for (const RegionId id : changes.ended_moves) batch.Delete(KeyOfMove(id));
   for (const auto& [id, move] : changes.moves) batch.Set(KeyOfMove(id), EncodeMove(move));
   if (changes.history_ts.has_value()) batch.Set(kHistoryKey, EncodeMark(*changes.history_ts));
+  if (changes.commit_marks_ts.has_value()) {
+    batch.Set(kCommitMarksKey, EncodeMark(*changes.commit_marks_ts));
+  }
   if (changes.ends_restore) batch.Delete(kRestoreKey);
   if (changes.restore.has_value()) batch.Set(kRestoreKey, EncodeRestore(*changes.restore));
   if (changes.last_backup.has_value()) {

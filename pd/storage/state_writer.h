@@ -45,7 +45,8 @@ struct StateChanges {
   std::optional<Restore> restore = {};
   bool ends_restore = false;
   std::optional<BackupNote> last_backup = {};
-  std::optional<uint64_t> history_ts = {};  // Only from cluster version 5 on.
+  std::optional<uint64_t> history_ts = {};       // Only from cluster version 5 on.
+  std::optional<uint64_t> commit_marks_ts = {};  // Only from cluster version 6 on.
 };
 
 class StateWriter {

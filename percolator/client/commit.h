@@ -26,7 +26,8 @@ namespace nokv::client {
 // Limits of one transaction. Above them the commit fails with InvalidArgument and writes nothing.
 inline constexpr size_t kTransactionKeysMax = 100'000;
 inline constexpr size_t kTransactionBytesMax = 64 << 20;  // Keys and values together.
-// How many keys and ranges a serializable transaction may read.
+// A commit checks so many read keys and ranges at most. Above that it joins close ones to ranges,
+// so it also conflicts with writes between them.
 inline constexpr size_t kTransactionReadsMax = 100'000;
 
 inline constexpr uint64_t kTtlMillisMax = uint64_t{1000} * 365 * 24 * 3600 * 1000;  // 1,000 years.
@@ -45,6 +46,7 @@ struct Mutation {
   std::string key = {};
   std::string value = {};  // For a put or insert.
   // For a put or insert: when the key expires, in Unix milliseconds by PD's clock; 0: never.
+  // A date before September 2001 gets InvalidArgument, because it is probably a duration.
   uint64_t expiry_ms = 0;
   uint64_t ttl_ms = 0;  // Instead of `expiry_ms`: the key expires this long after Commit() begins.
 
@@ -81,12 +83,14 @@ struct VersionCheck {
 };
 
 struct CommitRequest {
-  mvcc::Timestamp start = {};            // Snapshot of the reads. Identifies the transaction.
+  // Snapshot of the reads, from GetTimestamp(). It identifies the transaction, so a commit
+  // timestamp gets InvalidArgument.
+  mvcc::Timestamp start = {};
   std::vector<Mutation> mutations = {};  // At least one, in any order. Each key only once.
 
-  // If true, the commit fails with a conflict if any key in `read_keys` or `read_ranges` has
-  // changed since `start`.
-  bool is_serializable = false;
+  // The commit fails with a conflict if any key in `read_keys` or `read_ranges` has changed since
+  // `start`. False ignores them.
+  bool is_serializable = true;
   std::vector<std::string> read_keys = {};
   std::vector<KeyRange> read_ranges = {};
 

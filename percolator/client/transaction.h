@@ -44,7 +44,7 @@ enum class Isolation : uint8_t {
 };
 
 struct TransactionOptions {
-  Isolation isolation = Isolation::kSnapshot;
+  Isolation isolation = Isolation::kSerializable;
   // If set, the transaction reads at this timestamp and refuses writes.
   std::optional<mvcc::Timestamp> read_at = {};
   // Timeout of the whole transaction, not of each call.

@@ -168,12 +168,12 @@ void Loop::SubmitAll(std::vector<std::unique_ptr<Pending>> commands) {
 // must be requested after the latches were acquired, because snapshot reads rely on this order.
 void Loop::RequestTimestamps() {
   const std::vector<TimestampRequest> all = std::exchange(shared_.timestamp_requests, {});
-  const uint64_t per_call = pd::ExactPerCall(shared_.last_timestamp);
+  const uint64_t per_call = pd::kSmallCallMax / pd::PairStep(shared_.last_timestamp);
   for (std::span<const TimestampRequest> left = all; !left.empty();) {
     const std::span<const TimestampRequest> some = left.first(std::min(left.size(), per_call));
     left = left.subspan(some.size());
     ++shared_.statistics.timestamp_calls;
-    const uint64_t count = some.size() * pd::ExactStep(shared_.last_timestamp);
+    const uint64_t count = some.size() * pd::PairStep(shared_.last_timestamp);
     const auto asked =
         std::make_shared<const std::vector<TimestampRequest>>(some.begin(), some.end());
     AskForTimestamps(count, [this, asked, count](std::optional<uint64_t> first) {
@@ -214,7 +214,7 @@ std::optional<uint64_t> Loop::LearnFrom(const absl::StatusOr<pd::v1::TsoResponse
   return first;
 }
 
-// Gives the writes the exact timestamps (pd/timestamp.h) among the `count` from `first` on.
+// Gives the writes the commit timestamps (pd/timestamp.h) among the `count` from `first` on.
 void Loop::Stamp(const std::vector<TimestampRequest>& timestamp_requests,
                  std::optional<uint64_t> first, uint64_t count) {
   uint64_t next = first.value_or(0);
@@ -222,7 +222,7 @@ void Loop::Stamp(const std::vector<TimestampRequest>& timestamp_requests,
     Peer* const peer = peers_.Find(request.region);
     if (peer == nullptr) continue;
     peers_.Touch(*peer);
-    next = pd::NextExact(next);
+    next = pd::NextForCommit(next);
     if (!first.has_value()) {
       peer->writes().Stamp(request.write, UnavailableError("no timestamps"));
     } else if (next - *first < count) {

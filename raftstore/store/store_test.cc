@@ -99,7 +99,7 @@ TEST_CASE("writes that come together share timestamps, an entry and a sync", "[s
   for (int i = 0; i < 100; ++i) replies.push_back(cluster.Put(leader, fmt::format("k{}", i), "v"));
   cluster.Settle();
   for (const ReplyPtr& reply : replies) REQUIRE(reply->prewrite().has_done());
-  const auto count = static_cast<uint32_t>(100 * pd::ExactStep(cluster.next_timestamp()));
+  const auto count = static_cast<uint32_t>(100 * pd::PairStep(cluster.next_timestamp()));
   REQUIRE(cluster.pd(leader).tso_calls == std::vector<uint32_t>{count});
   REQUIRE(cluster.StatisticsOf(leader).entries == before + 1);
   REQUIRE(cluster.node(leader).db->GetStats().syncs <= syncs + 2);

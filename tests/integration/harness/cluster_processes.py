@@ -17,7 +17,7 @@ from typing import Any
 from harness import redis_server
 from harness.daemons import PATIENCE_SECONDS, Daemon, Failure, Group, free_port, free_ports, wait_until
 
-CLUSTER_VERSION = 5
+CLUSTER_VERSION = 6
 SLOTS = 16_384
 NO_SPLITS = ["--region-size", "1TiB", "--split-requests", "off"]  # Flags of PD.
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
