@@ -9,6 +9,7 @@
 // Thread-safety: values.
 #pragma once
 
+#include "percolator/mvcc/skipped_keys.h"
 #include "percolator/mvcc/timestamp.h"
 
 #include <absl/time/time.h>
@@ -16,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -82,6 +84,12 @@ struct VersionCheck {
   mvcc::Timestamp version = {};
 };
 
+// Reads of a caller for which time stands still, as in a Redis script. An expiry is no conflict.
+struct FrozenReads {
+  mvcc::Timestamp at = {};         // Their snapshot, which may be older than the commit's start.
+  mvcc::SkippedKeys skipped = {};  // Keys in the ranges that were not read.
+};
+
 struct CommitRequest {
   // Snapshot of the reads, from GetTimestamp(). It identifies the transaction, so a commit
   // timestamp gets InvalidArgument.
@@ -130,6 +138,8 @@ struct CommitRequest {
 
   // Only for a node that commits for a user: `Context.author` of kv.proto.
   uint64_t author = 0;
+
+  std::optional<FrozenReads> frozen_reads = {};  // Describes `read_keys` and `read_ranges`.
 };
 
 // The key whose record decides the commit: the smallest key of the mutations, or start of a deleted
