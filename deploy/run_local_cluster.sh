@@ -2,8 +2,7 @@
 # Runs a whole cluster on this machine: the PDs, the stores and the gateway of a topology.
 #
 # All processes are children of this script, which runs until the last one has ended. The script
-# deletes nothing. If the directory of PD or a store is empty, the process initialises it; otherwise
-# it continues with the data there.
+# deletes nothing. It runs `nokv init` only if no PD and no store has a directory with data yet.
 set -euo pipefail
 
 # shellcheck source-path=SCRIPTDIR source=topology.bash
@@ -226,6 +225,39 @@ stop_all_and_exit() {
   exit "$exit_code"
 }
 
+# --- The first start
+
+# This file names PD's directory from the first start until the cluster is created. So a first start
+# that has failed or was interrupted can be repeated.
+init_state=$logs/init.state
+
+needs_init() { grep -qsxF "due for ${pd_dir[pd]}" "$init_state"; }
+
+has_data() {
+  local dir
+  for dir in "${pd_dir[@]}" "${store_dir[@]}"; do
+    [[ -z $(ls -A "$dir" 2>/dev/null) ]] || return 0
+  done
+  return 1
+}
+
+# Succeeds unless the cluster is still to be created.
+create_cluster() {
+  needs_init || return 0
+  "$bin/nokv" init --if-not-exists --config "$config" --pd-addr "$pd_list" --timeout 1s \
+    >"$logs/init.log" 2>&1 || return
+  echo created >"$init_state"
+  sync "$init_state"
+  say "$(<"$logs/init.log")"
+}
+
+# Prints what PD waits for, if it has no cluster although this is not the first start.
+tell_if_pd_is_empty() {
+  [[ -z $has_told ]] || return 0
+  has_told=$(new_log pd | sed -n 's/.* not ready yet: \(.* belongs to no cluster .*\)/\1/p' | tail -n 1)
+  [[ -z $has_told ]] || say "$has_told" >&3
+}
+
 # --- Readiness
 
 # ask HOST:PORT [WORD...]: succeeds if a program listens on this address. If there are words, sends
@@ -302,10 +334,12 @@ check_all_run() {
 }
 
 wait_until_it_serves() {
-  local deadline=$((SECONDS + ready_seconds))
-  until serves; do
+  local deadline=$((SECONDS + ready_seconds)) has_told=
+  ! needs_init || has_told=yes
+  until create_cluster && serves; do
     ((signals == 0)) || stop_all_and_exit 0
     check_all_run
+    tell_if_pd_is_empty
     if ((SECONDS >= deadline)); then
       say "the cluster is not ready after $ready_seconds s; see the logs in $logs" >&3
       stop_all_and_exit 1
@@ -319,6 +353,7 @@ wait_until_it_serves() {
 exec {lock}<"$config"
 check_addresses
 mkdir -p "$logs"
+has_data || echo "due for ${pd_dir[pd]}" >"$init_state"
 for name in "${names[@]}"; do start "$name"; done
 wait_until_it_serves
 for name in "${names[@]}"; do say "$name: process ${pid_of[$name]}, log $logs/$name.log"; done

@@ -42,7 +42,7 @@ nokv_binary(nokv
     nokv::gateway_backend nokv::online_copy nokv::sign_in nokv::stored_key nokv::tls nokv::vfs
     nokv::backup_s3 nokv::doctor CLI11::CLI11 PkgConfig::XXHASH absl::strings absl::synchronization)
 if(TARGET nokv::serve AND TARGET nokv::placement AND TARGET nokv::client_grpc)
-  target_sources(nokv PRIVATE balance_text.cc clone.cc cluster.cc cluster_flags.cc hot_cluster.cc kv.cc
+  target_sources(nokv PRIVATE balance_text.cc clone.cc cluster.cc cluster_flags.cc hot_cluster.cc init.cc kv.cc
     mvcc.cc pd.cc pd_call.cc pd_member.cc pd_member_text.cc region.cc region_balance.cc region_boundaries.cc
     region_compare.cc region_give_up.cc watch.cc
     region_recover.cc region_routes.cc region_text.cc regions.cc serve.cc

@@ -8,7 +8,7 @@ void AddClusterCommands(CLI::App& app, Action& chosen) {
   net::SendLogTo([](std::string_view) {});
   AddGroup(app, chosen, "Keys of a cluster", {AddKv, AddTxn, AddWatch, AddMvcc});
   AddGroup(app, chosen, "Cluster administration",
-           {AddStatus, AddHot, AddRegion, AddStore, AddPdMember});
+           {AddInit, AddStatus, AddHot, AddRegion, AddStore, AddPdMember});
   AddGroup(app, chosen, "Directory of a stopped store or PD", {AddRegions, AddClone});
   AddGroup(app, chosen, kDaemonGroup, {AddPd, AddServe});
 }

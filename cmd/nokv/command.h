@@ -71,6 +71,7 @@ void AddTxn(CLI::App& app, Action& chosen);
 void AddWatch(CLI::App& app, Action& chosen);
 void AddMvcc(CLI::App& app, Action& chosen);
 void AddPd(CLI::App& app, Action& chosen);
+void AddInit(CLI::App& app, Action& chosen);
 void AddPdMember(CLI::App& app, Action& chosen);
 void AddServe(CLI::App& app, Action& chosen);
 void AddStatus(CLI::App& app, Action& chosen);

@@ -105,7 +105,7 @@ void AddPlaceFlags(CLI::App& command, placement::Words& words) {
   command
       .add_option("--join", words.join,
                   "With an empty directory, become a member of the cluster of these PDs. All "
-                  "members may get the list of all: then the first one bootstraps the cluster")
+                  "members may get the list of all: then `nokv init` creates the cluster there")
       ->type_name("HOST:PORT,...");
   command
       .add_option("--member", words.member,
@@ -127,9 +127,9 @@ void AddFlags(CLI::App& command, placement::Words& words) {
                   "address. The log and the other members' dashboards name it")
       ->type_name("HOST:PORT");
   command
-      .add_option(
-          "--cluster-id", words.cluster_id,
-          "ID of the cluster. A new directory gets this ID; an existing directory must have it")
+      .add_option("--cluster-id", words.cluster_id,
+                  "ID of the cluster whose PD was lost. An empty directory gets this ID without "
+                  "`nokv init`; any other must have it")
       ->type_name("HEX");
   daemon::AddExpectClusterFlag(command, words.expect_cluster_id);
   command.add_option("--id-start", words.id_start, "Lowest ID to give out")->check(CheckWhole);
@@ -179,7 +179,7 @@ void AddPd(CLI::App& app, Action& chosen) {
       app,
       {.name = "pd",
        .description = "Run the placement driver (PD) of a cluster, which knows the "
-                      "regions and gives out timestamps",
+                      "regions and gives out timestamps. A new cluster needs `nokv init`",
        .example = "nokv pd --workdir pd --addr 127.0.0.1:2379\n"
                   "  nokv pd --workdir pd-2 --addr 127.0.0.1:2380 --join 127.0.0.1:2379\n"
                   "  nokv pd --config deploy/raft_config.example.json"},

@@ -35,8 +35,9 @@ absl::StatusOr<MembersResponse> AskForMembers(PdCaller& pd) {
       pd.Call(&pd::PdClient::GetMembers, pd::v1::MembersRequest());
   if (!view.ok()) return WithPdHint(view.status());
   if (view->cluster_id() != 0) return view;
-  return WithHint(UnavailableError("this PD belongs to no cluster yet"),
-                  "its log says what it waits for; give another member with --pd-addr");
+  return WithHint(
+      UnavailableError("this PD belongs to no cluster yet, and waits for {}", view->waits_for()),
+      "if other members have the cluster, give one of them with --pd-addr");
 }
 
 absl::Status ListMembers(const MemberFlags& flags) {

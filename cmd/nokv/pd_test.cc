@@ -1,5 +1,6 @@
 // Tests `nokv pd` as a separate process, with real sockets and kill -9.
 #include "engine/base/clock.h"
+#include "engine/vfs/file_system.h"
 #include "engine/vfs/scratch_directory.h"
 #include "pd/rpc/test_pd.h"
 
@@ -96,7 +97,10 @@ struct Place {
   }
 
   std::unique_ptr<Run> StartReady(std::vector<std::string> more = {}) const {
+    const bool needs_init = !vfs::PosixFileSystem().Exists(file("pd")) &&
+                            std::count(more.begin(), more.end(), "--cluster-id") == 0;
     auto run = Start(std::move(more));
+    if (needs_init) REQUIRE(Run(file("init"), {"init", "--pd-addr", address()}).Await() == 0);
     run->AwaitReady();
     return run;
   }

@@ -216,9 +216,7 @@ class PdProcess final : public Process {
         if (std::optional<Summary> summary = Summarize()) return summary;
       } else if (pauses % kShortPausesPerLog == 0 && logged != StdView(joined.message())) {
         logged = StdView(joined.message());
-        const bool is_stopped = !member_->CheckNotStopped().ok();
-        spdlog::log(is_stopped ? spdlog::level::err : spdlog::level::info, "not ready yet: {}",
-                    logged);
+        spdlog::info("not ready yet: {}", logged);
       }
       clock_.SleepFor(kShortPause);
     }
@@ -262,9 +260,6 @@ class PdProcess final : public Process {
       WatchClock(driver.get());
       if (pauses % kPausesPerTick != 0) continue;
       std::vector<daemon::Problem> problems = health::ProblemsOf(view);
-      if (const absl::Status stop = member_->CheckNotStopped(); !stop.ok()) {
-        problems.push_back({.text = std::string(StdView(stop.message()))});
-      }
       if (driver != nullptr) {
         driver->Tick();
         const std::vector<daemon::Problem> of_cluster = ProblemsOf(driver->GetHealth());

@@ -102,7 +102,7 @@ class StoreProcess final : public Process {
                               .home = home,
                               .now = {settings_.store.address, settings_.store.pd_addresses},
                               .needs_addresses = !is_alone && settings_.addresses.empty()});
-    ConnectToPd(home.value_or(store::Home()));
+    ConnectToPd();
     if (!settings_.is_bootstrap_only) store_security_.WatchUsers(*pd_, clock_);
     const PatientPd driver{.client = *pd_,
                            .address = settings_.pd_address,
@@ -182,7 +182,7 @@ class StoreProcess final : public Process {
   }
 
  private:
-  void ConnectToPd(const store::Home& home) {
+  void ConnectToPd() {
     const auto save = [this](const std::vector<std::string>& members) {
       threads_.disk->Submit(Priority::kLow, [this, members] { saved_->SavePdMembers(members); });
     };
@@ -192,8 +192,7 @@ class StoreProcess final : public Process {
                           .timeout = settings_.pd_timeout,
                           .on_members = save,
                           .remembered_members = saved_->pd_members(),
-                          .credentials = store_security_.credentials(),
-                          .former_addresses = home.pd_addresses},
+                          .credentials = store_security_.credentials()},
         *threads_.edge, clock_, threads_.sender);
   }
 

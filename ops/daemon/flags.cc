@@ -47,7 +47,7 @@ absl::StatusOr<uint64_t> ParseBytes(std::string_view text) {
 
 void AddExpectClusterFlag(CLI::App& app, std::string& text) {
   app.add_option(kExpectClusterFlag, text,
-                 "Refuse any other cluster than this one, and never bootstrap a new one. `nokv "
+                 "Refuse any other cluster than this one, also a new one. `nokv "
                  "status` shows the ID")
       ->type_name("HEX");
 }

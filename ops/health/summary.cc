@@ -167,6 +167,11 @@ Summary JudgeBeforeFirstStatus() {
 }
 
 Summary JudgeWithoutLeader(const pd::v1::MembersResponse& members) {
+  if (!members.waits_for().empty()) {
+    return OnlyFindings({{Level::kOutage, "PD has no cluster, so nothing can be read or written",
+                          "PD waits for " + cli::Escape(members.waits_for())}},
+                        "PD has no cluster");
+  }
   const bool has_majority = members.members().empty() || CountSpareVoters(members) >= 0;
   std::vector<Finding> findings = {
       {Level::kOutage, "PD does not serve, so nothing can be written",

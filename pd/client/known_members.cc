@@ -20,7 +20,8 @@ std::string ProblemOf(const Contact& contact, uint64_t cluster_id) {
   if (contact.refuses()) return fmt::format("refuses ({})", StdView(contact.status.message()));
   if (absl::IsUnimplemented(contact.status)) return "is not a member";
   if (!contact.status.ok() || !contact.is_fresh) return "does not answer";
-  if (contact.view.cluster_id() == 0) return "has not joined a cluster yet";
+  if (contact.view.cluster_id() == 0)
+    return "has no cluster, and waits for " + contact.view.waits_for();
   if (cluster_id != 0 && contact.view.cluster_id() != cluster_id) return "serves another cluster";
   return contact.knows_leader() ? "has failed" : "has no leader";
 }

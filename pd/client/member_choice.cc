@@ -140,9 +140,10 @@ void MemberChoice::Search(absl::Time now) {
   if (is_good || (rank != kUnusable && HaveAllAnswered(kDoubtAfter, now))) {
     return Choose(best.address);
   }
-  // If every address serves another cluster, the callers should get the refusals of that PD.
+  // If every address serves another cluster or none, the callers should get the refusals of that
+  // PD.
   const auto is_foreign = [this](const Contact& contact) {
-    return contact.is_fresh && contact.view.cluster_id() != 0 && !IsMember(contact);
+    return contact.is_fresh && contact.status.ok() && !IsMember(contact);
   };
   if (std::all_of(contacts.begin(), contacts.end(), is_foreign)) Choose(contacts.front().address);
 }

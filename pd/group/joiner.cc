@@ -13,6 +13,9 @@ namespace {
 
 constexpr absl::Duration kJoinTimeout = absl::Seconds(2);
 constexpr uint64_t kJoinAgainNanos = 100'000'000;
+// A group calls each of its members within this time, and so stops one that has lost its directory.
+constexpr uint64_t kListenNanos = 300'000'000;
+constexpr uint64_t kStoreGoneNanos = 5'000'000'000;  // A store asks at least once a second.
 
 }  // namespace
 
@@ -26,15 +29,73 @@ Joiner::Joiner(const MemberOptions& options, const MemberEnvironment& env)
   }
 }
 
-bool Joiner::MayFoundLocked() const {
-  if (options_.expected_cluster_id != 0) return false;
-  if (targets_.empty()) {
-    return absl::Nanoseconds(env_.clock.MonotonicNanos() - started_nanos_) >=
-           options_.listen_before_bootstrap;
-  }
-  return options_.join.front() == options_.address &&
-         std::all_of(targets_.begin(), targets_.end(),
+bool Joiner::IsFirst() const {
+  return options_.join.empty() || options_.join.front() == options_.address;
+}
+
+bool Joiner::MayBeginLocked() const {
+  if (options_.expected_cluster_id != 0 || !IsFirst()) return false;
+  if (targets_.empty()) return env_.clock.MonotonicNanos() - started_nanos_ >= kListenNanos;
+  return std::all_of(targets_.begin(), targets_.end(),
                      [](const auto& item) { return item.second.is_empty; });
+}
+
+void Joiner::BeginLocked(uint64_t cluster_id) { admission_.emplace().set_cluster_id(cluster_id); }
+
+bool Joiner::HasStoreLocked() const { return env_.clock.MonotonicNanos() < store_until_nanos_; }
+
+void Joiner::Init(const v1::InitRequest& request, Reply<v1::InitResponse> reply) {
+  if (IsFirst() || request.is_forwarded()) {
+    const absl::Status status = AcceptInit(request);
+    return status.ok() ? reply(v1::InitResponse()) : reply(status);
+  }
+  v1::MemberRequest forwarded;
+  forwarded.mutable_init()->set_cluster_id(request.cluster_id());
+  forwarded.mutable_init()->set_is_forwarded(true);
+  env_.network.Call(
+      options_.join.front(), std::move(forwarded), kJoinTimeout,
+      [this, reply = std::move(reply)](const absl::StatusOr<v1::MemberResponse>& response) {
+        const absl::Status status = response.ok() ? ErrorOf(*response) : Explain();
+        return status.ok() ? reply(v1::InitResponse()) : reply(status);
+      });
+}
+
+absl::Status Joiner::AcceptInit(const v1::InitRequest& request) {
+  if (request.cluster_id() == 0) return InvalidArgumentError("a new cluster needs an ID");
+  if (options_.required_cluster_id() != 0) {
+    return AlreadyExistsError("the flags of the PD at {} name cluster {:016x}", options_.address,
+                              options_.required_cluster_id());
+  }
+  if (!IsFirst()) {
+    return FailedPreconditionError(
+        "the PD at {} can't create a cluster, because its --join list begins with {}; give all "
+        "members the same list, with their advertised addresses",
+        options_.address, options_.join.front());
+  }
+  {
+    MutexLock lock(mutex_);
+    RETURN_IF_ERROR(failure_);
+    if (admission_.has_value()) return absl::OkStatus();  // The caller sees which cluster it is.
+    if (HasStoreLocked()) {
+      return AlreadyExistsError(
+          "cluster {:016x} exists already: its store {} calls the empty PD at {}. Mount PD's "
+          "volume, or see docs/operate/disaster-recovery.md. For a new cluster, stop the old "
+          "stores",
+          store_.store_cluster_id(), store_.store_id(), options_.address);
+    }
+    if (MayBeginLocked()) {
+      BeginLocked(request.cluster_id());
+      return absl::OkStatus();
+    }
+  }
+  return Explain();
+}
+
+void Joiner::NoteAsked(const v1::MembersRequest& request) {
+  if (request.store_cluster_id() == 0) return;
+  MutexLock lock(mutex_);
+  store_ = request;
+  store_until_nanos_ = env_.clock.MonotonicNanos() + kStoreGoneNanos;
 }
 
 void Joiner::Tick() {
@@ -45,16 +106,14 @@ void Joiner::Tick() {
     if (options_.expected_cluster_id != 0 && targets_.empty()) {
       failure_ = FailedPreconditionError(
           "{0} is empty, and a PD with --expect-cluster-id never bootstraps. Is its volume "
-          "mounted? "
-          "If the directory is lost, --join the other members, or if there are none, use "
+          "mounted? If the directory is lost, --join the other members, or if there are none, use "
           "--cluster-id {1:016x} instead, as in docs/operate/disaster-recovery.md",
           options_.placement.directory, options_.expected_cluster_id);
       return;
     }
-    if (MayFoundLocked()) {
-      admission_.emplace();
-      return;
-    }
+    const uint64_t named = options_.placement.cluster_id;
+    if (options_.skips_init) return BeginLocked(named != 0 ? named : NewIdentity(env_.random));
+    if (named != 0 && MayBeginLocked()) return BeginLocked(named);
     for (auto& [address, target] : targets_) {
       if (target.is_calling || env_.clock.MonotonicNanos() < target.next_call_nanos) continue;
       target.is_calling = true;
@@ -85,12 +144,11 @@ void Joiner::OnAnswer(const std::string& address,
   } else if (absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status)) {
     failure_ = FailedPreconditionError("can't join {}: {}", address, StdView(status.message()));
   } else if (Injected(Fault::kJoinerInventsCluster) && !response.ok()) {
-    admission_.emplace();
+    BeginLocked(identity_);
   }
-  targets_[address] = {
-      .next_call_nanos = env_.clock.MonotonicNanos() + kJoinAgainNanos,
-      .is_empty = status.ok(),
-      .problem = std::string(status.ok() ? "it has no cluster yet" : StdView(status.message()))};
+  targets_[address] = {.next_call_nanos = env_.clock.MonotonicNanos() + kJoinAgainNanos,
+                       .is_empty = status.ok(),
+                       .problem = std::string(StdView(status.message()))};
 }
 
 void Joiner::NoteCalled(const v1::Parcel& parcel) {
@@ -125,7 +183,7 @@ absl::Status Joiner::CheckTargets(uint64_t cluster_id, const v1::Roster& roster)
         whose, options_.placement.directory, cluster_id);
   };
   const std::vector<std::string>& join = options_.join;
-  // A single PD has joined nobody. But it may have bootstrapped its cluster with this list.
+  // A single PD has joined nobody. But it may have created its cluster with this list.
   if (roster.highest_id() == 1 && !join.empty() &&
       std::find(join.begin(), join.end(), options_.address) == join.end()) {
     return refuse(join.front(), "");
@@ -153,15 +211,27 @@ std::optional<v1::JoinGroupResponse> Joiner::admission() {
   return admission_;
 }
 
-absl::Status Joiner::Explain() {
+std::string Joiner::WaitsFor() {
   MutexLock lock(mutex_);
-  if (targets_.empty() || admission_.has_value()) return UnavailableError("PD is starting");
+  if (admission_.has_value()) return "its disk";
   std::string text;
   for (const auto& [address, target] : targets_) {
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", address, target.problem);
+    if (!target.is_empty) text += fmt::format("{} ({}), and then for ", address, target.problem);
   }
+  if (options_.required_cluster_id() != 0) {
+    return fmt::format("{}cluster {:016x}", text, options_.required_cluster_id());
+  }
+  if (!HasStoreLocked()) return text + "`nokv init` if the cluster is new, or else for its volume";
+  return fmt::format(
+      "{}its volume, because stores of cluster {:016x} call it; if that is lost, see "
+      "docs/operate/disaster-recovery.md",
+      text, store_.store_cluster_id());
+}
+
+absl::Status Joiner::Explain() {
+  if (admission().has_value()) return UnavailableError("PD is starting");
   return UnavailableError("the PD at {} belongs to no cluster yet, and waits for {}",
-                          options_.address, text);
+                          options_.address, WaitsFor());
 }
 
 absl::Status Joiner::failure() {

@@ -1,13 +1,14 @@
-// Finds out whether an empty directory joins a cluster or bootstraps one.
+// Gets a cluster for an empty directory: it joins one, or creates one when an operator asks.
 //
-// A process that was told to join never bootstraps a cluster because nobody answers. Otherwise a
-// member that has lost its directory could begin a second cluster at the old address.
+// A process can't tell its first start from a start without its volume. So it never creates a
+// cluster by itself. README.md has the rules.
 //
 // Thread-safety: safe.
 #pragma once
 
 #include "engine/base/mutex.h"
 #include "pd/group/member_options.h"
+#include "pd/service/service.h"
 #include "proto/pd_group.pb.h"
 
 #include <cstdint>
@@ -25,6 +26,12 @@ class Joiner {
   // Call this while the directory is empty.
   void Tick();
 
+  // Call this if `nokv init` reaches the empty directory. A refusal leaves nothing pending.
+  void Init(const v1::InitRequest& request, Reply<v1::InitResponse> reply);
+
+  // Call this for each question about the members.
+  void NoteAsked(const v1::MembersRequest& request);
+
   // Call this if a group calls the empty directory as one of its members.
   void NoteCalled(const v1::Parcel& parcel);
 
@@ -37,8 +44,10 @@ class Joiner {
   // PD at one of these addresses must not stop it.
   absl::Status CheckTargets(uint64_t cluster_id, const v1::Roster& roster);
 
-  // Set when the question is decided. Its cluster ID is 0 if this process bootstraps the cluster.
+  // Set when the question is decided. Its member ID is 0 if this process joins nobody.
   std::optional<v1::JoinGroupResponse> admission();
+
+  std::string WaitsFor();
 
   // Unavailable, with what the joiner waits for.
   absl::Status Explain();
@@ -54,7 +63,11 @@ class Joiner {
   };
 
   void OnAnswer(const std::string& address, const absl::StatusOr<v1::MemberResponse>& response);
-  bool MayFoundLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status AcceptInit(const v1::InitRequest& request);
+  bool IsFirst() const;
+  bool MayBeginLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void BeginLocked(uint64_t cluster_id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool HasStoreLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const MemberOptions& options_;
   const MemberEnvironment& env_;
@@ -64,6 +77,8 @@ class Joiner {
   Mutex mutex_;
   std::map<std::string, Target> targets_ ABSL_GUARDED_BY(mutex_);  // Without the own address.
   std::optional<v1::JoinGroupResponse> admission_ ABSL_GUARDED_BY(mutex_);
+  v1::MembersRequest store_ ABSL_GUARDED_BY(mutex_);  // The last store of a cluster that has asked.
+  uint64_t store_until_nanos_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -54,7 +54,6 @@ Member::Member(const MemberOptions& options, const MemberEnvironment& env,
       storage_(std::move(storage)),
       users_(*storage_, env.directory),
       joiner_(options_, env_),
-      guard_(options_, env_, *storage_),
       probe_(options_, env_),
       router_(env.clock, env.network),
       tasks_(env.executor) {}
@@ -74,13 +73,12 @@ Member::~Member() {
 
 absl::Status Member::Start() {
   if (storage_->cluster_id() == 0) {
-    if (options_.join.empty()) joiner_.Tick();  // It may found the cluster at once.
+    if (options_.join.empty()) joiner_.Tick();  // It may decide at once.
     return Step();
   }
   ASSIGN_OR_RETURN(const std::optional<v1::MemberState> state, ReadMemberState(storage_->db()));
   RETURN_IF_ERROR(joiner_.CheckTargets(storage_->cluster_id(),
                                        state ? state->roster() : RosterOfOne(options_.address)));
-  RETURN_IF_ERROR(guard_.Load());
   if (state.has_value()) {
     if (state->roster().members_size() > 1)
       probe_.Begin(storage_->cluster_id(), state->member_id());
@@ -99,7 +97,6 @@ Group* Member::group() {
 
 absl::Duration Member::Tick() {
   if (Group* const joined = group(); joined != nullptr && probe_.Tick()) {
-    if (!CheckNotStopped().ok()) Leave();
     joined->Tick(Security(), env_.scrub ? std::optional(env_.scrub()) : std::nullopt,
                  ProcessFaults());
     users_.Compare(joined->Read(&Replica::newest_users_version),
@@ -154,7 +151,6 @@ absl::Status Member::LoadUsers() {
 }
 
 Leadership Member::LeadershipLocked() {
-  if (absl::Status status = CheckNotStopped(); !status.ok()) return {.refusal = std::move(status)};
   if (group_ != nullptr) return group_->Read(&Replica::leadership);
   if (is_single_) return {.own_term = wants_group_ ? 0 : kSingleTerm};
   return {.refusal = joiner_.Explain()};
@@ -173,7 +169,7 @@ bool Member::FollowLeader() {
                      .leader_address = std::move(leadership.leader_address),
                      .refusal = std::move(leadership.refusal)});
   if (!failure_.ok()) return false;
-  if (NeedsUsersLocked() || (users_.is_loaded() && guard_.HasNews())) return true;
+  if (NeedsUsersLocked()) return true;
   if (retired_.HasAny() || (leader_state_ == nullptr && leadership.own_term != 0)) return true;
   if (group_ == nullptr) return is_single_ ? wants_group_.load() : joiner_.admission().has_value();
   return leader_state_ != nullptr && env_.clock.MonotonicNanos() >= next_mark_nanos_;
@@ -187,9 +183,6 @@ absl::Status Member::Step() {
     if (const auto admission = joiner_.admission()) RETURN_IF_ERROR(Enter(*admission));
   }
   RETURN_IF_ERROR(LoadUsers());
-  if (users_.is_loaded() && guard_.HasNews()) {
-    RETURN_IF_ERROR(guard_.Judge(static_cast<size_t>(View().members_size() - 1)));
-  }
   std::shared_ptr<LeaderState> leader_state;
   raft::Term number = 0;
   bool renews_mark = false;
@@ -212,17 +205,14 @@ absl::Status Member::Step() {
 }
 
 absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
-  if (admission.cluster_id() == 0) {
-    const uint64_t chosen = options_.placement.cluster_id;
+  if (admission.member_id() == 0) {
     // The stores of an existing cluster may check users. If PD didn't, anybody could reach their
     // data through its relay, or give them new users.
     WriteBatch first;
-    if (chosen != 0 && Security().tls_mode() == meta::v1::TLS_MODE_REQUIRE) {
+    if (options_.placement.cluster_id != 0 && Security().tls_mode() == meta::v1::TLS_MODE_REQUIRE) {
       first.Set(kUserSettingsKey, EncodeUserSettings({.is_checking = true}));
     }
-    const uint64_t cluster_id = chosen != 0 ? chosen : NewIdentity(env_.random);
-    RETURN_IF_ERROR(guard_.Begin(cluster_id, /*is_bootstrap=*/true));
-    RETURN_IF_ERROR(storage_->SetClusterId(cluster_id, std::move(first)));
+    RETURN_IF_ERROR(storage_->SetClusterId(admission.cluster_id(), std::move(first)));
     is_single_ = true;
     return absl::OkStatus();
   }
@@ -231,7 +221,6 @@ absl::Status Member::Enter(const v1::JoinGroupResponse& admission) {
   *state.mutable_roster() = admission.roster();
   WriteBatch batch;
   ResetMember(std::move(state), batch);
-  RETURN_IF_ERROR(guard_.Begin(admission.cluster_id(), /*is_bootstrap=*/false));
   RETURN_IF_ERROR(storage_->SetClusterId(admission.cluster_id(), std::move(batch)));
   return OpenGroup();
 }
@@ -274,28 +263,22 @@ absl::StatusOr<std::shared_ptr<LeaderState>> Member::OpenLeaderState(raft::Term 
   return retired_.Share(std::move(leader_state));
 }
 
-// The stores of a stopped cluster must end, because they would answer reads without PD. If another
-// member leads, the cluster has not stopped.
-void Member::ReportStore(v1::StoreHeartbeatRequest request,
-                         Reply<v1::StoreHeartbeatResponse> reply) {
-  const absl::Status status = CheckNotStopped();
-  if (!status.ok() && request.cluster_id() == storage_->cluster_id()) {
-    const v1::MembersResponse view = View();
-    if (view.leader_id() == 0 || view.leader_id() == view.member_id()) {
-      v1::StoreHeartbeatResponse response;
-      response.mutable_refusal()->set_message(std::string(StdView(status.message())));
-      return reply(std::move(response));
-    }
-  }
-  Call(&Service::StoreHeartbeat, std::move(request), std::move(reply));
+void Member::Init(const v1::InitRequest& request, Reply<v1::InitResponse> reply) {
+  const uint64_t own = storage_->cluster_id();
+  if (own == 0) return joiner_.Init(request, std::move(reply));
+  if (own == request.cluster_id()) return reply(v1::InitResponse());
+  reply(AlreadyExistsError("cluster {:016x} exists already at {}", own, options_.address));
 }
 
 HeartbeatCalls Member::heartbeat_calls() {
-  return {.store = std::bind_front(&Member::ReportStore, this),
-          .regions = [this](v1::RegionHeartbeatRequest request,
-                            Reply<v1::RegionHeartbeatResponse> reply) {
-            Call(&Service::RegionHeartbeat, std::move(request), std::move(reply));
-          }};
+  return {.store =
+              [this](v1::StoreHeartbeatRequest request, Reply<v1::StoreHeartbeatResponse> reply) {
+                Call(&Service::StoreHeartbeat, std::move(request), std::move(reply));
+              },
+          .regions =
+              [this](v1::RegionHeartbeatRequest request, Reply<v1::RegionHeartbeatResponse> reply) {
+                Call(&Service::RegionHeartbeat, std::move(request), std::move(reply));
+              }};
 }
 
 absl::Status Member::CheckCluster(uint64_t cluster_id) const {
@@ -306,10 +289,7 @@ absl::Status Member::CheckCluster(uint64_t cluster_id) const {
 
 absl::StatusOr<v1::MembersResponse> Member::GetMembers(const v1::MembersRequest& request) {
   RETURN_IF_ERROR(CheckCluster(request.cluster_id()));
-  guard_.Note(
-      {.cluster_id = request.store_cluster_id(), .is_store = true, .id = request.store_id()});
-  // No client should choose a stopped PD. Its own stores must, to get their refusal.
-  if (request.store_cluster_id() != storage_->cluster_id()) RETURN_IF_ERROR(CheckNotStopped());
+  if (storage_->cluster_id() == 0) joiner_.NoteAsked(request);
   return View();
 }
 
@@ -317,7 +297,10 @@ v1::MembersResponse Member::View() {
   MutexLock lock(mutex_);
   if (group_ != nullptr) return group_->Read(&Replica::members);
   v1::MembersResponse response;
-  if (!is_single_) return response;
+  if (!is_single_) {
+    response.set_waits_for(joiner_.WaitsFor());
+    return response;
+  }
   response.set_cluster_id(storage_->cluster_id());
   response.set_member_id(kFirstMemberId);
   response.set_leader_id(kFirstMemberId);
@@ -350,7 +333,7 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
     case v1::MemberRequest::kJoin: {
       auto answer = Wrap<v1::JoinGroupResponse>(std::move(reply), &Response::mutable_join);
       const bool is_empty = storage_->cluster_id() == 0 && !joiner_.admission().has_value();
-      // "No cluster" would let the caller bootstrap one.
+      // "No cluster" would let the caller create one.
       if (is_empty && options_.expected_cluster_id != 0) {
         return answer(UnavailableError("it is empty, and expects cluster {:016x}",
                                        options_.expected_cluster_id));
@@ -359,6 +342,8 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
       return Call(&Membership::Join, std::move(*request.mutable_join()), std::move(answer));
     }
     case v1::MemberRequest::kInit:
+      return Init(request.init(),
+                  Wrap<v1::InitResponse>(std::move(reply), &Response::mutable_init));
     case v1::MemberRequest::CALL_NOT_SET:
       break;
   }
@@ -369,7 +354,6 @@ void Member::Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply) 
 
 absl::StatusOr<v1::Parcel> Member::Receive(const v1::Parcel& parcel) {
   if (storage_->cluster_id() == 0) joiner_.NoteCalled(parcel);
-  guard_.Note({.cluster_id = parcel.cluster_id(), .id = parcel.from_id()});
   if (is_single_ && parcel.cluster_id() == storage_->cluster_id()) joiner_.NoteOwnGroup(parcel);
   Group* const joined = group();
   if (joined == nullptr || parcel.cluster_id() != storage_->cluster_id()) {
@@ -403,7 +387,6 @@ std::shared_ptr<PlacementDriver> Member::driver() {
 }
 
 absl::Status Member::CheckJoined() {
-  RETURN_IF_ERROR(CheckNotStopped());
   MutexLock lock(mutex_);
   if (group_ == nullptr) return leader_state_ != nullptr ? absl::OkStatus() : joiner_.Explain();
   if (users_.is_loaded()) return absl::OkStatus();

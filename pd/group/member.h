@@ -10,7 +10,6 @@
 #include "engine/base/mutex.h"
 #include "engine/base/task_group.h"
 #include "pd/group/address_probe.h"
-#include "pd/group/bootstrap_guard.h"
 #include "pd/group/group.h"
 #include "pd/group/joiner.h"
 #include "pd/group/leader_state.h"
@@ -56,16 +55,17 @@ class Member {
   // For a HeartbeatSession.
   HeartbeatCalls heartbeat_calls();
 
-  // Returns FailedPrecondition for another cluster's ID, and the error of CheckNotStopped().
+  // Returns FailedPrecondition for another cluster's ID.
   absl::StatusOr<v1::MembersResponse> GetMembers(const v1::MembersRequest& request = {});
 
-  // Handles a call of another member. `reply` never gets an error: that is in the response.
+  // Handles a call of another member or of `nokv init`. `reply` never gets an error: that is in the
+  // response.
   void Handle(v1::MemberRequest request, Reply<v1::MemberResponse> reply);
 
   // Null unless this member leads. Keep the result only for a moment. Call its Tick() each second.
   std::shared_ptr<PlacementDriver> driver();
 
-  // OK once this process has bootstrapped a cluster, or has joined one and copied its records.
+  // OK once this process has created a cluster, or has joined one and copied its records.
   // Otherwise says what it waits for.
   absl::Status CheckJoined();
 
@@ -76,10 +76,6 @@ class Member {
   // leader trusts each call that a member passes on, so make this check before Call(), unless the
   // caller is a node.
   absl::Status CheckKnowsUsers();
-
-  // Unavailable if this PD has begun a second cluster by accident. It keeps running, so that it can
-  // tell callers why it refuses them.
-  absl::Status CheckNotStopped() { return guard_.refusal(); }
 
   // OK if calls can be answered, and CheckRedundancy() and CheckFitness() pass. Otherwise
   // Unavailable with the cause.
@@ -116,7 +112,7 @@ class Member {
   absl::StatusOr<std::shared_ptr<LeaderState>> OpenLeaderState(raft::Term number);
 
   v1::MembersResponse View();
-  void ReportStore(v1::StoreHeartbeatRequest request, Reply<v1::StoreHeartbeatResponse> reply);
+  void Init(const v1::InitRequest& request, Reply<v1::InitResponse> reply);
   absl::Status CheckCluster(uint64_t cluster_id) const;
   absl::StatusOr<v1::Parcel> Receive(const v1::Parcel& parcel);
   void CopyRecords(const v1::CopyRecordsRequest& request, Reply<v1::RecordPage> reply);
@@ -127,7 +123,6 @@ class Member {
   MemberUsers users_;
   RetiredLeaderStates retired_;
   Joiner joiner_;
-  BootstrapGuard guard_;
   AddressProbe probe_;
   std::atomic<bool> is_single_{false};
   std::atomic<bool> wants_group_{false};  // Somebody wants to join this single PD.

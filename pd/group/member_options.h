@@ -9,8 +9,6 @@
 #include "pd/server/placement_driver.h"
 #include "proto/meta.pb.h"
 
-#include <absl/time/time.h>
-
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -28,19 +26,16 @@ struct MemberOptions {
   std::string address = {};                // Where other members and clients reach this one.
 
   // An empty directory joins the cluster of these PDs. The list may contain `address`, so that all
-  // members get the same one. Then the first bootstraps the cluster, once all others have answered
-  // that they have none.
+  // members get the same one. Then `nokv init` creates the cluster at the first.
   std::vector<std::string> join = {};
 
-  // Without `join`, an empty directory bootstraps a cluster after this time. If a group calls it
-  // until then, it is a member that has lost its directory, and fails. With 0, Open() bootstraps
-  // the cluster.
-  absl::Duration listen_before_bootstrap = absl::Milliseconds(300);
+  // For tests without `join`: Open() creates a cluster in an empty directory.
+  bool skips_init = false;
 
   uint64_t log_entries_kept = 4096;  // A member that lacks older entries copies all records.
   uint64_t page_bytes = 1 << 20;     // Of such a copy.
 
-  // Not 0: the directory must belong to this cluster, or join it. It never bootstraps.
+  // Not 0: the directory must belong to this cluster, or join it. It refuses `nokv init`.
   uint64_t expected_cluster_id = 0;
 
   // 0 if any cluster will do.

@@ -152,7 +152,7 @@ void AcceptEverything(const std::shared_ptr<GroupCore>& core) {
   core->requests.emplace(core->limits.requests, SystemClock(), core->loop);
   using MembersCall = net::UnaryCall<GroupCore, v1::MembersRequest, v1::MembersResponse>;
   const auto get_members = [](const std::shared_ptr<MembersCall>& call) {
-    // Stores can stop a PD with this field. Ordinary users must not.
+    // Stores can hold back `nokv init` with this field. Ordinary users must not.
     if (call->pass().caller().is_restricted()) call->request().clear_store_cluster_id();
     absl::StatusOr<v1::MembersResponse> view = call->core()->member.GetMembers(call->request());
     if (view.ok() && call->pass().caller().is_restricted()) {

@@ -83,7 +83,7 @@ struct TestPd {
     auto opened = Member::Open({.placement = {.directory = "/pd"},
                                 .address = address(),
                                 .join = join,
-                                .listen_before_bootstrap = absl::ZeroDuration()},
+                                .skips_init = join.empty()},
                                {.files = files,
                                 .clock = SystemClock(),
                                 .random = random,

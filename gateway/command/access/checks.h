@@ -16,7 +16,8 @@
 namespace nokv::command {
 
 inline constexpr std::string_view kUsersUnknown =
-    "TRYAGAIN NoKV: not executed: this gateway has not been able to read the users from PD yet";
+    "TRYAGAIN NoKV: not executed: this gateway has not been able to read the users from PD yet; "
+    "`nokv status` says why";
 
 // Records nothing.
 std::optional<acl::Denial> FindDenial(Host& host, const acl::Permissions& permissions,

@@ -13,10 +13,6 @@ constexpr absl::Duration kQuestionTimeout = absl::Seconds(2);
 // cause if PD has no majority.
 constexpr int kFailuresMax = 3;
 
-bool HasAddress(const std::vector<std::string>& list, const std::string& address) {
-  return std::find(list.begin(), list.end(), address) != list.end();
-}
-
 }  // namespace
 
 Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& clock,
@@ -29,8 +25,7 @@ Dispatcher::Dispatcher(const GrpcPdOptions& options, Executor& executor, Clock& 
       choice_(KnownMembers(net::SplitAddressList(options.address), options.remembered_members),
               options.cluster_id),
       channels_(options.credentials, loop_),
-      reported_members_(options.remembered_members),
-      former_addresses_(options.former_addresses) {}
+      reported_members_(options.remembered_members) {}
 
 absl::Time Dispatcher::Now() const {
   return absl::FromUnixNanos(static_cast<int64_t>(clock_.MonotonicNanos()));
@@ -63,8 +58,6 @@ void Dispatcher::SetStore(uint64_t cluster_id, uint64_t store_id) {
   MutexLock lock(mutex_);
   store_question_.set_store_cluster_id(cluster_id);
   store_question_.set_store_id(store_id);
-  // The given addresses have led to the store's cluster.
-  if (!choice_.members().empty()) former_addresses_ = net::SplitAddressList(options_.address);
 }
 
 std::string Dispatcher::address() {
@@ -201,9 +194,7 @@ void Dispatcher::SendQuestionLocked(const std::string& address, absl::Time now) 
         OnMembers(address, std::move(answer));
       });
   questions_[address] = question;
-  const bool had_pd = HasAddress(reported_members_, address) ||
-                      (reported_members_.size() <= 1 && HasAddress(former_addresses_, address));
-  const v1::MembersRequest request = had_pd ? store_question_ : v1::MembersRequest();
+  const v1::MembersRequest& request = store_question_;
   question->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
     return stubs->group->PrepareAsyncGetMembers(context, request, queue);
   });

@@ -62,8 +62,7 @@ class Dispatcher {
 
   void SetCluster(uint64_t cluster_id);
 
-  // Names the store in questions to addresses at which its cluster has had a PD. See
-  // v1::MembersRequest.
+  // Names the store in questions. See v1::MembersRequest.
   void SetStore(uint64_t cluster_id, uint64_t store_id);
 
   std::string address();
@@ -128,7 +127,6 @@ class Dispatcher {
   // A question is null while it waits for its connection.
   std::map<std::string, std::shared_ptr<CancellableCall>> questions_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::string> reported_members_ ABSL_GUARDED_BY(mutex_);
-  std::vector<std::string> former_addresses_ ABSL_GUARDED_BY(mutex_);
   v1::MembersRequest store_question_ ABSL_GUARDED_BY(mutex_);
 };
 

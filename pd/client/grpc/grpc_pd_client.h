@@ -34,9 +34,6 @@ struct GrpcPdOptions {
   std::vector<std::string> remembered_members = {};
 
   net::Credentials credentials = {};
-
-  // For a store: the addresses that it was given when PD last accepted it.
-  std::vector<std::string> former_addresses = {};
 };
 
 class PdConnection;

@@ -32,6 +32,8 @@ class Addresses(cluster_case.Case):
                 os.path.join(cluster_case.PROGRAMS, program), *words,
                 "--workdir", os.path.join(self.scratch, str(port)), "--addr", f"{host}:{port}",
                 "--advertise-addr", f"{reached_at}:{port}", "--metrics-addr", f"{host}:{http}"]))
+        created = self.run_program("nokv", "init", "--pd-addr", f"{reached_at}:{pd}")
+        self.assertEqual(created.returncode, 0, created.stderr)
         group.wait_until("all ports", lambda: all(accepts(reached_at, port) for port in ports))
         stats = ["nokv", "stats", "--expvar", f"{reached_at}:{metrics[-1]}"]
         group.wait_until("statistics", lambda: self.run_program(*stats).returncode == 0)

@@ -76,30 +76,6 @@ class Pd(Case):
             cluster.wait_until_it_serves()
         self.assertEqual(self.status()["cluster_id"], cluster_id)
 
-    def test_the_second_cluster_is_kept(self):
-        cluster = self.start_without_topology(2)
-        self.put_everywhere("old", "a")
-        for daemon in cluster.daemons():
-            daemon.kill()
-        for name in ("pd", "store-1"):
-            shutil.rmtree(self.directory(name))
-        for daemon in (cluster.pd, cluster.stores[1]):
-            daemon.start()
-        self.soon("kv", "put", "b", "new")
-        new_id = self.status()["cluster_id"]
-        cluster.stores[2].start()
-        self.assertEqual(cluster.stores[1].process.wait(self.patience_seconds), cluster_case.FAILURE)
-        self.assertIn(new_id, self.nokv("status").stderr)
-
-        for daemon in cluster.daemons():
-            daemon.kill()
-        cluster.pd.command += ["--expect-cluster-id", new_id]
-        for daemon in (cluster.pd, cluster.stores[1], cluster.gateway):
-            daemon.start()
-        cluster.wait_until_it_serves()
-        self.check(b="new")
-        self.assertNotIn("old", self.succeeds("kv", "scan", "--prefix", "a").stdout)
-
     def test_a_damaged_member_is_replaced(self):
         cluster = self.start(pd_flags=["--scrub-interval", "1s"], slot_regions=1, pds=3)
         self.put_everywhere("old", "a")

@@ -1,8 +1,11 @@
-"""The recipes of docs/operate/pd.md for a second cluster and for new addresses, and --expect-cluster-id.
+"""The recipes of docs/operate/pd.md for a missing volume and for new addresses, `nokv init`, and
+--expect-cluster-id.
 
 usage: run pd_accidents_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
+import concurrent.futures
+import json
 import os
 import shutil
 import time
@@ -27,6 +30,7 @@ class Accidents(cluster_case.BaseCase):
             cluster_case.PROGRAMS, self.enterContext(redis_server.scratch()), pds=pds))
         for pd in cluster.pds.values():
             pd.start()
+        self.assertEqual(cluster.pd.setup_process.wait(), 0)
         cluster.wait_for_pd_voters(pds)
         for _ in range(stores):
             cluster.join()
@@ -43,11 +47,40 @@ class Accidents(cluster_case.BaseCase):
         self.wait_for(f"{daemon.name} ends", daemon.has_failed)
         self.assertIn(why, daemon.end_of_log(4))
 
-    def check_stopped(self):
-        cluster = self.cluster
-        self.wait_for("the status", lambda: "second cluster" in nokv("status", *cluster.pd_flags).stderr)
-        self.wait_for("the log", lambda: "second cluster" in cluster.pd.end_of_log(3))
-        self.assertEqual(cluster.page(cluster.metrics_of_pd, "/readyz")[0], 503)
+    def check_waits(self, cluster, what):
+        """The log, the readiness, the status and a client all say what PD waits for."""
+        for number, pd in cluster.pds.items():
+            self.wait_for("the log", lambda of=pd: f"waits for {what}" in of.end_of_log(3))
+            code, text = cluster.page(cluster.metrics_of_pds[number], "/readyz")
+            self.assertEqual(code, 503)
+            self.assertIn(f"waits for {what}", text)
+        for words in (["status"], ["kv", "get", "kept"], ["pd-member", "list"]):
+            self.wait_for(words, lambda typed=words: f"waits for {what}" in nokv(
+                *typed, "--pd-addr", cluster.pd_address).stderr)
+        self.assertIn("PD has no cluster", cluster.nokv("status").stdout)
+
+    def test_a_cluster_is_created_once_and_only_on_purpose(self):
+        for pds in (1, 3):
+            with self.subTest(pds=pds), processes.Cluster(
+                    cluster_case.PROGRAMS, self.enterContext(redis_server.scratch()), 1, 1, pds=pds) as cluster:
+                cluster.pd.setup = None
+                late = cluster.nokv("init", "--timeout", "200ms")
+                self.assertEqual(late.returncode, cluster_case.FAILURE)
+                self.assertIn("does not answer", late.stderr)
+                cluster.start_all()
+                self.check_waits(cluster, "`nokv init`")
+                self.assertNotIn(cluster.ask("GET", "kept"), (b"$-1\r\n", b"$6\r\nserved\r\n"))
+
+                with concurrent.futures.ThreadPoolExecutor() as threads:
+                    rivals = list(threads.map(lambda address: nokv("init", "--json", "--pd-addr", address),
+                                              2 * list(cluster.pd_addresses.values())))
+                created, = (json.loads(rival.stdout) for rival in rivals if rival.returncode == 0)
+                cluster.wait_until_it_serves()
+                self.assertEqual(created, {"is_created": True, "cluster_id": f"{cluster.cluster_id():016x}"})
+                again = cluster.nokv("init")
+                self.assertEqual(again.returncode, cluster_case.FAILURE)
+                self.assertIn(f"cluster {created['cluster_id']} exists", again.stderr)
+                self.assertFalse(cluster.shown("init", "--if-not-exists")["is_created"])
 
     def test_the_first_machine_boots_without_its_volume(self):
         cluster = self.start(pds=1, stores=3)
@@ -59,24 +92,17 @@ class Accidents(cluster_case.BaseCase):
             os.rename(directory, directory + "-unmounted")
         for daemon in machine:
             daemon.start()
-        cluster.wait_until_it_serves()
-
-        cluster.pd.kill()  # After a restart, a tie no longer stops it.
-        cluster.pd.start()
-        cluster.stores[2].start()
-        self.wait_for("one store is only a problem", lambda: "expect their PD"
-                      in nokv("status", *cluster.pd_flags).stdout)
-        cluster.wait_until_it_serves()
-        cluster.stores[3].start()
-        self.check_stopped()
-        self.check_ends(cluster.stores[1], "second cluster")
+        self.check_waits(cluster, "`nokv init`")
+        for number in (2, 3):
+            cluster.stores[number].start()
+        self.check_waits(cluster, "its volume")
         self.assertNotIn(cluster.ask("GET", "kept"), (b"$-1\r\n", b"$6\r\nserved\r\n"))
         self.assertNotEqual(cluster.ask("SET", "lost", "1"), b"+OK\r\n")
 
         for daemon in machine:
             daemon.kill()
         for directory in volume:
-            shutil.rmtree(directory)
+            shutil.rmtree(directory, ignore_errors=True)
             os.rename(directory + "-unmounted", directory)
         for daemon in machine:
             daemon.start()
@@ -89,7 +115,8 @@ class Accidents(cluster_case.BaseCase):
         cluster.pd.kill()
         shutil.rmtree(directory_of(cluster.pd))
         cluster.pd.start()
-        self.check_stopped()
+        self.check_waits(cluster, "its volume")
+        self.assertIn("its store 1 calls the empty PD", cluster.nokv("init").stderr)
 
         cluster.pd.kill()
         shutil.rmtree(directory_of(cluster.pd))

@@ -14,7 +14,7 @@ import unittest
 
 from harness import cluster_case, cluster_processes as processes, grpc_client, redis_server
 from harness.cluster_processes import PATIENCE_SECONDS, page
-from harness.daemons import Daemon, free_port
+from harness.daemons import free_port
 
 KILLS = 30 if os.environ.get("NOKV_TEST_SCALE") == "long" else 3
 grpc, messages, relay = None, None, None  # Modules, once they are loaded.
@@ -373,20 +373,6 @@ class Group(cluster_case.BaseCase):
         cluster.pd.start()
         self.wait_for_timestamp(1)
 
-    def is_refused_alone(self, number, member):
-        """Starts an empty PD without --join. On a busy machine the group may call it too late."""
-        folder = self.enter(redis_server.scratch())
-        log = os.path.join(folder, "log")
-        alone = Daemon("alone", [
-            os.path.join(cluster_case.PROGRAMS, "nokv"), "pd", "--workdir", os.path.join(folder, "pd"),
-            "--addr", self.cluster.pd_addresses[number]], log)
-        self.addCleanup(alone.kill)
-        alone.start()
-        self.wait_for("its start", lambda: alone.has_failed() or "ready on" in alone.end_of_log())
-        is_refused = alone.process.poll() == cluster_case.FAILURE
-        alone.kill()
-        return is_refused and f"pd-member remove {member}" in alone.end_of_log()
-
     def test_an_emptied_member_and_a_removal_that_breaks_the_majority_are_refused(self):
         cluster = self.start()
         ids = self.ids()
@@ -400,7 +386,8 @@ class Group(cluster_case.BaseCase):
         self.fails(self.ask("pd-member", "transfer", ids[1]))
 
         self.fails(self.nokv(*cluster.pds[1].command[1:]), f"pd-member remove {ids[1]}")
-        self.wait_for("the refusal without --join", lambda: self.is_refused_alone(1, ids[1]))
+        self.fails(self.nokv("pd", "--workdir", self.directory(1), "--addr", cluster.pd_addresses[1]),
+                   f"pd-member remove {ids[1]}")
         self.assertEqual(self.ids(), ids)
 
         self.change("remove", ids[1])

@@ -155,6 +155,7 @@ def metric(port: int, name: str) -> float:
 class BaseCluster(Group):
     """Makes the command lines of all clusters. It defines the PDs and stores of the topology `layout`, or
     without one only `pds` PDs. Callers may add flags to a daemon's `command` before they start it.
+    The first start of the first PD also runs `nokv init`, unless the caller clears `pd.setup`.
 
     `pds`, `pd_addresses` and `metrics_of_pds` are numbered from 1, which need not be the members'
     IDs. `pd` and `metrics_of_pd` belong to the first. `pd_address` lists all, for --pd-addr.
@@ -219,9 +220,16 @@ class BaseCluster(Group):
         self.pd_addresses[number] = address
         self.pds[number] = self.daemon(pd_name(number), [
             "nokv", "pd", *flags, *self.client_flags, "--addr", address, "--workdir", self.workdir(pd_name(number))])
+        if number == 1:
+            self.pd.setup = self.init_command
         if "pd" in self.with_metrics:
             self.metrics_of_pds[number] = self.serve_metrics(self.pds[number])
         return number
+
+    def init_command(self) -> list[str]:
+        """It fails without harm if PD has a cluster already, or if the programs are too old to need it."""
+        return [os.path.join(self.programs, "nokv"), "init", "--pd-addr", self.pd_addresses[1],
+                "--timeout", f"{PATIENCE_SECONDS}s", *self.client_flags]
 
     def define_store(self, number: int, address: str, *flags: str) -> Daemon:
         """Adds a store to `stores` without starting it."""

@@ -60,16 +60,24 @@ def listens(port: int) -> bool:
 
 
 class Daemon:
-    """A process that can be started again. All its runs write to one log."""
+    """A process that can be started again. All its runs write to one log.
+
+    `setup` may return a command that runs beside the daemon, until that command has ended once by itself.
+    """
 
     def __init__(self, name: str, command: list[str], log: str) -> None:
         self.name, self.command, self.log = name, command, log
         self.process: subprocess.Popen[bytes] | None = None
+        self.setup: Callable[[], list[str]] | None = None
+        self.setup_process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=subprocess.STDOUT)
+        if self.setup and (not self.setup_process or self.setup_process.poll() == -signal.SIGKILL):
+            with open(self.log + ".setup", "ab") as log:
+                self.setup_process = subprocess.Popen(self.setup(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def runs(self) -> bool:
         return self.process is not None and self.process.poll() is None
@@ -90,6 +98,9 @@ class Daemon:
     def stop(self, sig: int = signal.SIGTERM) -> int:
         """Stops it with a signal. Returns its exit code."""
         assert self.process, f"{self.name} does not run"
+        if self.setup_process:
+            self.setup_process.kill()
+            self.setup_process.wait()
         self.process.send_signal(sig)
         code = self.process.wait(STOP_SECONDS)
         self.process = None

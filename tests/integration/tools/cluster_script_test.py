@@ -338,6 +338,8 @@ class Scripts(Case):
                                "--workdir", self.data("pd")], self.data("pd.log"))
         self.addCleanup(pd.kill)
         pd.start()
+        subprocess.run([os.path.join(PROGRAMS, "nokv"), "init", "--config", self.config],
+                       capture_output=True, check=True)
         for _ in range(2):
             made = script("bootstrap_from_config.sh", "--config", self.config, "--bin", PROGRAMS,
                           "--path-template", self.data("made/store-{id}"))

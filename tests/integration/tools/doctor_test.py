@@ -354,6 +354,7 @@ class Peers(Case):
 
     def start_serving_pd(self, *flags):
         where, process = self.start_pd(*flags)
+        subprocess.run([self.nokv, "init", "--pd-addr", where, *flags], capture_output=True, check=True)
         self.wait_for("PD is up", lambda: self.status(where, *flags).get("pd", {}).get("is_up"))
         return where, process
 

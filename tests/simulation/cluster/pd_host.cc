@@ -13,7 +13,7 @@ pd::MemberOptions MemberOptionsOf(uint64_t number, const PdHostOptions& host) {
   pd::MemberOptions options{.placement = {.directory = "/pd"},
                             .first_regions = host.regions,
                             .address = fmt::format("pd{}", number),
-                            .listen_before_bootstrap = absl::ZeroDuration()};
+                            .skips_init = number == 1};
   if (number > 1) options.join = {kPdAddress};
   pd::PlacementOptions& placement = options.placement;
   // Regions change only when a test asks for it.

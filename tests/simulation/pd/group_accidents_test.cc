@@ -2,13 +2,16 @@
 #include "engine/base/clock.h"
 #include "engine/base/executor.h"
 #include "pd/group/recovery.h"
+#include "pd/group/wire.h"
 #include "tests/simulation/pd/sim_group.h"
 #include "tests/support/require_ok.h"
 
 #include <catch2/catch.hpp>
 #include <fmt/format.h>
 
+#include <memory>
 #include <string>
+#include <vector>
 
 namespace nokv::simulation::accidents {
 namespace {
@@ -20,7 +23,10 @@ constexpr uint64_t kOtherCluster = 0xabc;
 // Six machines. A single PD runs on the first. Nobody asks the oracle, which allows one cluster.
 class Site : public SimGroup {
  public:
-  Site() : SimGroup({.members = 6}) { Restart(1); }
+  Site() : SimGroup({.members = 6}) {
+    host(1).Init();
+    Restart(1);
+  }
 
   void Run(absl::Duration duration = absl::Seconds(3)) { world().queue.RunFor(duration); }
 
@@ -46,105 +52,82 @@ class Site : public SimGroup {
     return Await(id, &pd::Service::Tso, request).status();
   }
 
-  void AddStores(uint64_t count) {
-    for (uint64_t id = 1; id <= count; ++id) {
-      pd::v1::StoreHeartbeatRequest request;
-      request.set_store_id(id);
-      request.set_identity(id);
-      request.set_address(fmt::format("store{}:1", id));
-      REQUIRE_FALSE(Await(1, &pd::Service::StoreHeartbeat, request).value().has_refusal());
-    }
-  }
-
-  // So many stores of another cluster expect their PD on the machine.
-  void Claim(HostId id, uint64_t stores) {
-    for (uint64_t call = 0; call < 2 * stores; ++call) {
-      pd::v1::MembersRequest request;
-      request.set_store_cluster_id(kOtherCluster);
-      request.set_store_id(1 + call % stores);
-      host(id).member()->GetMembers(request).IgnoreError();
-    }
+  // Makes one call of `nokv init`. An answer is dropped if the process ends first.
+  absl::Status Init(HostId id, uint64_t cluster_id = kOtherCluster) {
+    const auto status = std::make_shared<absl::Status>(UnavailableError("no answer"));
+    pd::v1::MemberRequest request;
+    request.mutable_init()->set_cluster_id(cluster_id);
+    host(id).member()->Handle(request,
+                              [status](const auto& answer) { *status = pd::ErrorOf(*answer); });
     Run();
+    return *status;
   }
 };
 
-TEST_CASE("a PD that bootstrapped by accident yields to the old members", "[pd][accidents]") {
+TEST_CASE("an empty PD waits for nokv init, however long it runs", "[pd][accidents]") {
+  Site site;
+  std::vector<std::string> list;
+  if (GENERATE(false, true)) list = {MemberAddress(4), MemberAddress(5), MemberAddress(6)};
+  for (const HostId id : {4, 5, 6}) site.Restart(id, {.join = list});
+  site.Run(absl::Seconds(20));
+  for (const HostId id : {4, 5, 6}) {
+    REQUIRE(site.ClusterOf(id) == 0);
+    REQUIRE_THAT(site.Timestamp(id).ToString(), Contains("waits for `nokv init`"));
+    REQUIRE_THAT(site.host(id).member()->CheckServes().ToString(), Contains("`nokv init`"));
+  }
+
+  REQUIRE_OK(site.Init(5));
+  REQUIRE_OK(site.Timestamp(5));
+  REQUIRE(site.ClusterOf(4) == (list.empty() ? 0 : kOtherCluster));
+  REQUIRE_OK(site.Init(5));  // The first reply may have been lost.
+  REQUIRE(absl::IsAlreadyExists(site.Init(5, kOtherCluster + 1)));
+  REQUIRE(site.ClusterOf(5) == kOtherCluster);
+}
+
+TEST_CASE("nokv init creates no cluster while a silent member may have one", "[pd][accidents]") {
   Site site;
   site.Grow();
   site.TurnOffAll();
-  auto volume = site.host(1).CopyDisk();
   site.host(1).LoseDisk();
-  site.Restart(1);
-  site.AddStores(1);
-  if (GENERATE(false, true)) {
-    site.host(1).SetClockError(86'400'000);
-    site.Restart(1);
+  site.host(2).LoseDisk();
+  const MemberFlags flags{.join = {MemberAddress(1), MemberAddress(2), MemberAddress(3)}};
+  for (const HostId id : {1, 2}) site.Restart(id, flags);
+  for (const HostId id : {1, 2}) {
+    REQUIRE_THAT(site.Init(id).ToString(), Contains("waits for pd3"));
   }
-  site.Grow();
-  const auto names_cause =
-      Contains(fmt::format("cluster {:016x} expect their PD", site.ClusterOf(2)));
-  REQUIRE_THAT(site.Timestamp(1).ToString(), names_cause);
-  REQUIRE_OK(site.Timestamp(2));
 
-  site.TurnOffAll();
-  site.Restart(1);
-  REQUIRE_THAT(site.Timestamp(1).ToString(), names_cause);
-  REQUIRE_THAT(site.host(1).member()->CheckServes().ToString(), names_cause);
-
-  site.TurnOffAll();
-  site.host(1).ReplaceDisk(std::move(volume));
-  site.Grow();
-  site.Restart(1);
-  REQUIRE_OK(site.Timestamp(1));
+  // A refused call has no effect later.
+  site.host(3).LoseDisk();
+  site.Restart(3, flags);
+  REQUIRE(site.ClusterOf(1) == 0);
 }
 
-TEST_CASE("only a larger cluster stops a PD, until the operator confirms it", "[pd][accidents]") {
+TEST_CASE("nokv init is refused while a store of a cluster calls PD", "[pd][accidents]") {
   Site site;
-  const uint64_t stores = GENERATE(1, 3);
-  site.AddStores(stores);
-  if (stores == 1) site.Run(absl::Minutes(11));
-  site.Claim(1, stores);
-  REQUIRE_OK(site.host(1).member()->CheckServes());
-  site.Claim(1, stores + 1);
-  REQUIRE_THAT(site.Timestamp(1).ToString(), Contains("--expect-cluster-id"));
-
-  site.Restart(1, {.expected_cluster_id = site.ClusterOf(1)});
-  site.Restart(1);
-  site.Claim(1, 9);
-  REQUIRE_OK(site.host(1).member()->CheckServes());
+  site.Restart(2);
+  pd::v1::MembersRequest request;
+  request.set_store_cluster_id(site.ClusterOf(1));
+  request.set_store_id(7);
+  REQUIRE_THAT(site.host(2).member()->GetMembers(request)->waits_for(), Contains("its volume, "));
+  const absl::Status refusal = site.Init(2);
+  REQUIRE(absl::IsAlreadyExists(refusal));
+  REQUIRE_THAT(refusal.ToString(), Contains("store 7"));
+  site.Run();
+  REQUIRE_OK(site.Init(2));
 }
 
-TEST_CASE("a small cluster that has just begun loses a tie", "[pd][accidents]") {
+TEST_CASE("nokv init is refused if members only name each other", "[pd][accidents]") {
   Site site;
-  site.AddStores(1);
-  site.Claim(1, 1);
-  REQUIRE_THAT(site.Timestamp(1).ToString(), Contains("second cluster"));
-}
-
-TEST_CASE("no number of strays stops an established or moved PD", "[pd][accidents]") {
-  Site site;
-  const HostId id = GENERATE(1, 2);
-  site.AddStores(id == 1 ? 3 : 1);
-  site.TurnOffAll();
-  site.host(id).ReplaceDisk(site.host(1).CopyDisk());
-  site.Restart(id);
-  site.Claim(id, 9);
-  REQUIRE_OK(site.host(id).member()->CheckServes());
-}
-
-TEST_CASE("a whole group that began empty yields to the old stores", "[pd][accidents]") {
-  Site site;
-  site.Grow();
-  for (const HostId id : {1, 2, 3}) site.Claim(id, 1);
-  for (const HostId id : {1, 2, 3}) {
-    REQUIRE_THAT(site.Timestamp(id).ToString(), Contains("second cluster"));
-  }
+  site.Restart(2, {.join = {MemberAddress(3)}});
+  site.Restart(3, {.join = {MemberAddress(2)}});
+  REQUIRE_THAT(site.Init(2).ToString(), Contains("give all members the same list"));
 }
 
 TEST_CASE("another cluster at an address of --join doesn't stop a voter", "[pd][accidents]") {
   Site site;
   site.Grow();
   site.Restart(4);
+  REQUIRE_OK(site.Init(4));
   site.Restart(2, {.join = {MemberAddress(4)}});
   REQUIRE_OK(site.Timestamp(2));
 }
@@ -174,6 +157,7 @@ TEST_CASE("a PD that expects a cluster never bootstraps, and joins no other", "[
   const HostId expecting = GENERATE(2, 3);
   site.Restart(expecting, {.join = list, .expected_cluster_id = cluster});
   site.Restart(5 - expecting, {.join = list});
+  REQUIRE_FALSE(site.Init(2).ok());
   REQUIRE(site.ClusterOf(2) == 0);
 
   site.Restart(2, {.join = {MemberAddress(1)}, .expected_cluster_id = cluster});

@@ -12,6 +12,7 @@ constexpr uint64_t kLeadOfSingleMs = 3'500;
 
 void GroupAdministrator::Begin() {
   const bool is_common = world_.options.has_common_list;
+  group_.host(1).Init();
   if (!is_common) group_.host(1).Start({});
   for (HostId id = is_common ? 1 : 2; id <= group_.size(); ++id) {
     world_.Within(absl::Seconds(is_common ? 1 : 4),
@@ -85,10 +86,7 @@ void GroupAdministrator::LoseDisk(HostId id) {
   host.LoseDisk();
   if (world_.random().OneIn(3)) return;
   step_ = Step::kAwaitRefusal;
-  // Without --join, only a call of the group stops the process, and faults can delay that call.
-  host.Start(world_.random().OneIn(2)
-                 ? JoinFlags(id)
-                 : MemberFlags{.listen_before_bootstrap = absl::InfiniteDuration()});
+  host.Start(world_.random().OneIn(2) ? JoinFlags(id) : MemberFlags());
 }
 
 void GroupAdministrator::ContinueReplacement() {

@@ -14,6 +14,7 @@ class Trio : public SimGroup {
  public:
   explicit Trio(uint64_t seed) : SimGroup({.seed = seed}), clients_(*this) {
     host(1).Start({});
+    host(1).Init();
     clients_.Begin();
     for (const HostId id : {2u, 3u}) {
       world().queue.RunFor(absl::Seconds(2));

@@ -26,6 +26,7 @@ class Scene : public SimGroup {
  public:
   explicit Scene(const GroupOptions& options = {}) : SimGroup(options), clients_(*this) {
     host(1).Start({});
+    host(1).Init();
     clients_.Begin();
     Run(absl::Seconds(2));
   }
@@ -245,6 +246,7 @@ TEST_CASE("a recovered group repeats no timestamp and no ID", "[simulation][pd]"
   SimGroup group({});
   GroupWorld& world = group.world();
   for (HostId id = 1; id <= 3; ++id) group.host(id).Start({.join = group.Addresses()});
+  group.host(1).Init();
   REQUIRE(group.RunUntil(kPatience, [&] { return group.IsComplete(); }));
   pd::v1::TsoRequest tso;
   pd::v1::AllocIdRequest ids;
@@ -294,6 +296,7 @@ TEST_CASE("nobody joins another cluster", "[simulation][pd]") {
   group.host(1).Start({});
   group.host(2).Start({.join = {MemberAddress(1)}});
   group.host(3).Start({});
+  for (const HostId single : {1, 3}) group.host(single).Init();
   group.world().queue.RunFor(absl::Seconds(2));
   const uint64_t other_cluster = group.host(3).View().cluster_id();
 

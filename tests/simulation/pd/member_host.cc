@@ -80,6 +80,8 @@ void MemberHost::Start(MemberFlags flags) {
   Launch();
 }
 
+void MemberHost::Init() { new_cluster_id_ = pd::NewIdentity(world_.random()); }
+
 void MemberHost::Launch() {
   if (!is_on_ || process_ != nullptr) return;
   process_ = std::make_unique<Process>(world_, host_, *disk_,
@@ -89,7 +91,6 @@ void MemberHost::Launch() {
       .first_regions = {Region{.id = 1, .peers = {Peer{.id = 2, .store = 1}}}},
       .address = flags_.advertised.empty() ? address_ : flags_.advertised,
       .join = flags_.join,
-      .listen_before_bootstrap = flags_.listen_before_bootstrap,
       .log_entries_kept = world_.options.log_entries_kept,
       .page_bytes = world_.options.page_bytes,
       .expected_cluster_id = flags_.expected_cluster_id};
@@ -120,7 +121,14 @@ void MemberHost::Tick() {
 
 void MemberHost::Watch() {
   if (process_->files.dead()) return;
-  world_.oracle.SawCluster(View().cluster_id());
+  const uint64_t cluster_id = View().cluster_id();
+  world_.oracle.SawCluster(cluster_id);
+  if (cluster_id != 0) new_cluster_id_ = 0;
+  if (new_cluster_id_ != 0) {
+    pd::v1::MemberRequest request;
+    request.mutable_init()->set_cluster_id(new_cluster_id_);
+    member()->Handle(std::move(request), [](const auto&) {});
+  }
   const std::shared_ptr<const users::UserSet> known = member()->user_directory().Current();
   if (known != nullptr && known->version() < process_->users_version_min) {
     world_.oracle.Violate(address_ + " has published older users than it may");

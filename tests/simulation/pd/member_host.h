@@ -30,7 +30,6 @@ enum class Ending : uint8_t {
 // The command line of a process.
 struct MemberFlags {
   std::vector<std::string> join = {};
-  absl::Duration listen_before_bootstrap = pd::MemberOptions().listen_before_bootstrap;
   uint64_t cluster_id = 0;
   uint64_t expected_cluster_id = 0;
   std::string advertised = {};  // Empty for the machine's own address.
@@ -43,6 +42,9 @@ class MemberHost {
 
   // Starts a process, unless one runs.
   void Start(MemberFlags flags);
+
+  // Like `nokv init`, asks the machine's processes for a new cluster until one has a cluster.
+  void Init();
 
   // Ends the process. Only Start() starts another one.
   void TurnOff(Ending ending);
@@ -109,6 +111,7 @@ class MemberHost {
   int64_t clock_error_ms_ = 0;
   MemberFlags flags_;
   HealthFaults faults_;
+  uint64_t new_cluster_id_ = 0;  // Not 0 while Init() waits.
   bool is_on_ = false;
   absl::Status failure_;
   std::unique_ptr<Process> process_;
