@@ -6,7 +6,7 @@
 #include <array>
 
 #if defined(__SSE4_2__)
-#include <nmmintrin.h>
+#include <immintrin.h>
 #define NOKV_HAS_CRC_INSTRUCTIONS
 #elif defined(__ARM_FEATURE_CRC32)
 #include <arm_acle.h>
@@ -94,8 +94,66 @@ const ShiftTable& TwoLaneShift() {
   return table;
 }
 
+#if defined(__SSE4_2__)
+
+// Each read of a value computes a checksum. For a few KiB or less, carry-less multiplication of 64
+// bytes at a time needs far fewer instructions (Gopal et al., "Fast CRC computation for generic
+// polynomials using PCLMULQDQ instruction", 2009).
+constexpr size_t kBlockBytes = 64;
+constexpr size_t kFoldedBytesMin = 4 * kBlockBytes;
+
+// x to the power of `exponent`, modulo the polynomial.
+constexpr int64_t PowerOfX(size_t exponent) {
+  uint32_t power = uint32_t{1} << 31;
+  for (; exponent > 0; --exponent) power = (power >> 1) ^ ((power & 1) != 0 ? kPolynomial : 0);
+  return power;
+}
+
+// Adds `block` to `later`, which is `distance_bytes` after it, so that the checksum stays the same.
+template <size_t distance_bytes>
+[[gnu::target("avx512f,vpclmulqdq")]] __m512i Fold(__m512i block, __m512i later) {
+  constexpr int64_t kLow = PowerOfX(8 * distance_bytes + 31);
+  constexpr int64_t kHigh = PowerOfX(8 * distance_bytes - 33);
+  constexpr int kXorOfThree = 0x96;
+  const __m512i factors = _mm512_set4_epi64(kHigh, kLow, kHigh, kLow);
+  return _mm512_ternarylogic_epi64(_mm512_clmulepi64_epi128(block, factors, 0x00),
+                                   _mm512_clmulepi64_epi128(block, factors, 0x11), later,
+                                   kXorOfThree);
+}
+
+// `size` is a multiple of kBlockBytes, and at least two blocks.
+[[gnu::target("avx512f,vpclmulqdq")]] uint64_t ExtendByFolding(uint32_t crc, const char* p,
+                                                               size_t size) {
+  __m512i even =
+      _mm512_xor_si512(_mm512_loadu_si512(p), _mm512_maskz_set1_epi32(1, static_cast<int>(crc)));
+  __m512i odd = _mm512_loadu_si512(p + kBlockBytes);
+  size_t at = 2 * kBlockBytes;
+  for (; at + 2 * kBlockBytes <= size; at += 2 * kBlockBytes) {
+    even = Fold<2 * kBlockBytes>(even, _mm512_loadu_si512(p + at));
+    odd = Fold<2 * kBlockBytes>(odd, _mm512_loadu_si512(p + at + kBlockBytes));
+  }
+  __m512i last = Fold<kBlockBytes>(even, odd);
+  if (at < size) last = Fold<kBlockBytes>(last, _mm512_loadu_si512(p + at));
+  alignas(kBlockBytes) std::array<uint64_t, kBlockBytes / 8> words;
+  _mm512_store_si512(words.data(), last);
+  uint64_t state = 0;
+  for (const uint64_t word : words) state = Crc64(state, word);
+  return state;
+}
+
+#endif
+
 uint32_t ExtendHardware(uint32_t crc, const char* p, size_t size) {
   uint64_t state = crc;
+#if defined(__SSE4_2__)
+  if (size >= kFoldedBytesMin && size < kPrefetchedAhead && __builtin_cpu_supports("avx512f") &&
+      __builtin_cpu_supports("vpclmulqdq")) {
+    const size_t folded = size - size % kBlockBytes;
+    state = ExtendByFolding(crc, p, folded);
+    p += folded;
+    size -= folded;
+  }
+#endif
   while (size >= 3 * kLane) {
     if (size >= kPrefetchedAhead + 3 * kLane) PrefetchBytes(p + kPrefetchedAhead, 3 * kLane);
     uint64_t a = state;

@@ -94,6 +94,7 @@ TEST_CASE("a value is checked again when it comes back from the disk", "[read][d
   const bool bypasses_cache = GENERATE(false, true);
   CAPTURE(home, reader, bypasses_cache);
   ColdDatabase d;
+  d.options.paranoid_reads = GENERATE(false, true);
   d.files.SetMemoryBytes(bypasses_cache ? 64 << 10 : 1 << 30);
   d.Load(home);
   d.MakeCold();
@@ -108,6 +109,7 @@ TEST_CASE("damage stays known when values are in memory again", "[read][disk][da
   const Home home = GENERATE(Home::kMemtable, Home::kSegment, Home::kCollected, Home::kSorted);
   const Reader first = GENERATE(Reader::kGet, Reader::kMultiGet, Reader::kScan);
   ColdDatabase d;
+  d.options.paranoid_reads = false;
   d.value_bytes = GENERATE(1000u, 2100u);  // The point table can't tell the larger size.
   CAPTURE(home, first, d.value_bytes);
   d.Load(home);
@@ -126,6 +128,7 @@ TEST_CASE("damage stays known when values are in memory again", "[read][disk][da
 
 TEST_CASE("readers know of damage that garbage collection has found", "[read][damage]") {
   ColdDatabase d;
+  d.options.paranoid_reads = false;
   d.Load(Home::kSegment);
   for (int i = 0; i < kKeys; i += 2) REQUIRE_OK(d.db->Delete(Key(i)));
   REQUIRE_OK(d.db->CompactRange(kDefaultColumnFamily, "", ""));
@@ -136,9 +139,21 @@ TEST_CASE("readers know of damage that garbage collection has found", "[read][da
   REQUIRE(absl::IsDataLoss(d.Read(Reader::kGet, kDamaged).status()));
 }
 
-TEST_CASE("paranoid reads find damage in a memtable, and no flush hides it", "[read][damage]") {
+TEST_CASE("by default, each read finds damage in a value that was right before", "[read][damage]") {
+  const Home home = GENERATE(Home::kMemtable, Home::kSegment, Home::kCollected, Home::kSorted);
+  const Reader reader = GENERATE(Reader::kGet, Reader::kMultiGet, Reader::kScan);
+  CAPTURE(home, reader);
   ColdDatabase d;
-  d.options.paranoid_reads = true;
+  d.Load(home);
+
+  d.Damage(kDamaged);
+
+  REQUIRE(absl::IsDataLoss(d.Read(reader, kDamaged).status()));
+  REQUIRE(d.Read(reader, kDamaged + 1).value() == d.ValueOf(kDamaged + 1));
+}
+
+TEST_CASE("reads find damage in a memtable, and no flush hides it", "[read][damage]") {
+  ColdDatabase d;
   d.Open();
   REQUIRE_OK(d.db->SetWithTTL(Key(1), d.ValueOf(1), absl::Hours(1)));
 

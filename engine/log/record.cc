@@ -73,14 +73,16 @@ RecordDraft BatchDraft(size_t members, std::string_view total) {
                       .value = total});
 }
 
+bool HasRightChecksum(std::string_view bytes, Position position) {
+  return LoadFixed<uint32_t>(bytes.data() + kCrcAt) ==
+         ExpectedCrc(bytes, static_cast<uint32_t>(bytes.size()), position);
+}
+
 bool DecodeRecord(std::string_view bytes, Position position, Record* record) {
   if (bytes.size() < kRecordHeaderBytes) return false;
   const auto length = LoadFixed<uint32_t>(bytes.data() + kLengthAt);
   if (length < kRecordHeaderBytes || length > bytes.size()) return false;
-  if (LoadFixed<uint32_t>(bytes.data() + kCrcAt) != ExpectedCrc(bytes, length, position)) {
-    return false;
-  }
-  return ParseRecord(bytes, record);
+  return HasRightChecksum(bytes.substr(0, length), position) && ParseRecord(bytes, record);
 }
 
 absl::Status CheckRecord(std::string_view bytes, Position position, std::string_view file,

@@ -1,4 +1,4 @@
-// Reads the fields of a record where it is, without its checksum. These functions are inline, so
+// Reads the fields of a record where it is, apart from its checksum. Most functions are inline, so
 // that a reader pays only for the fields that it uses. Format: README.md.
 //
 // Thread-safety: pure functions.
@@ -57,7 +57,11 @@ inline constexpr size_t kKeySizeAt = 20;
   return length >= kRecordHeaderBytes && length <= bytes.size() && ParseRecord(bytes, record);
 }
 
-// Reads the value of a record that is mapped and was checked before, faster than PeekRecord().
+// Checks a whole record that was written for `position`. `bytes` must be as long as its header
+// says.
+bool HasRightChecksum(std::string_view bytes, Position position);
+
+// Reads the value of a record that is mapped, faster than PeekRecord().
 // False if it isn't a plain value of `key` without an expiry, or if its sizes contradict each
 // other.
 inline bool PeekPlainValue(const char* record, uint32_t record_bytes, std::string_view key,

@@ -394,13 +394,15 @@ void UserIterator::Prefetch(Row& row) {
 }
 
 [[gnu::always_inline]] inline bool UserIterator::PeekValue(Row* row) {
-  const bool may_peek = row->record.bytes != nullptr && row->record.is_checked &&
-                        !context_.checks.again && !row->is_part &&
-                        !context_.read_ahead->is_active() && MemoryReads::AllowsLogValue();
+  const bool must_check = context_.checks.verify && context_.checks.again;
+  const bool may_peek = row->record.bytes != nullptr && (must_check || row->record.is_checked) &&
+                        !row->is_part && !context_.read_ahead->is_active() &&
+                        MemoryReads::AllowsLogValue();
   if (!may_peek ||
       !log::PeekPlainValue(row->record.bytes, row->record_bytes(), row->key.view(), &row->value)) {
     return false;
   }
+  if (must_check && !row->IsIntact()) return false;  // LoadValue() reports the damage.
   if (row->reader != nullptr) NotePlace(*row);
   row->loaded = Loaded::kAll;
   return true;

@@ -16,6 +16,7 @@
 #include "engine/db/scan/repeated_scans.h"
 #include "engine/db/state/read_state.h"
 #include "engine/iterator.h"
+#include "engine/log/record_view.h"
 #include "engine/log/value_log_reader.h"
 #include "engine/lsm/internal_iterator.h"
 #include "engine/lsm/level_iterator.h"
@@ -110,6 +111,15 @@ class UserIterator final : public Iterator {
     void Locate() {
       record = reader != nullptr ? reader->Locate(handle.ordinal, handle.record_bytes)
                                  : memtables->Locate(*version);
+    }
+
+    // Verifies the checksum of `record`, which must be mapped.
+    bool IsIntact() const {
+      const log::Position position =
+          reader == nullptr
+              ? version->sequence
+              : reader->PositionAt(static_cast<uint64_t>(record.bytes - reader->mapped().data()));
+      return log::HasRightChecksum({record.bytes, record_bytes()}, position);
     }
 
     // Size of the bytes that a read of the value needs.
