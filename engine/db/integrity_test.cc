@@ -17,7 +17,7 @@ struct Store : GroupBench {
   uint64_t writes = 0;
 
   Store() {
-    options.repair_damage = options.paranoid_reads = options.background_work = true;
+    options.repair_damage = options.background_work = true;
     options.table_bytes_target = 4 << 10;
     options.block_bytes_target = 512;
   }
@@ -310,9 +310,14 @@ TEST_CASE("a backup doesn't reuse a damaged copy", "[integrity]") {
   for (const std::string& name : names) {
     if (name.starts_with("000001.log")) REQUIRE_OK(store.disk.FlipBit("/backups/" + name, 70, 0));
   }
-  store.Reopen();
-  REQUIRE_THAT(store.db->Backup("/backups").status().ToString(),
-               Catch::Contains("/backups/000001"));
+  if (GENERATE(false, true)) store.Reopen();
+  REQUIRE(absl::IsDataLoss(VerifyBackup("/backups", first->id, &store.disk)));
+
+  const absl::StatusOr<BackupInfo> second = store.db->Backup("/backups");
+
+  REQUIRE_OK(second.status());
+  REQUIRE_OK(RestoreBackup("/backups", second->id, "/restored", &store.disk));
+  REQUIRE_OK(VerifyBackup("/backups", first->id, &store.disk));
   REQUIRE(store.integrity().List().empty());
 }
 

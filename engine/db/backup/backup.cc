@@ -33,8 +33,8 @@ absl::Status CheckStored(const vfs::FileSystem& files, const BackupDirectory& ta
   const std::string path = vfs::JoinPath(target.path(), file.StoredName());
   absl::Status status = CheckWholeFile(files, path, directory, file.name);
   if (!absl::IsDataLoss(status) || target.Check(file, /*copy_to=*/"").ok()) return status;
-  return DataLossError("{}: was damaged after it was copied; remove it, and make the backup again",
-                       path);
+  return DataLossError(
+      "{}: was damaged after it was copied; check the disk, and make the backup again", path);
 }
 
 }  // namespace

@@ -111,10 +111,7 @@ absl::StatusOr<BackupList> BackupDirectory::Find(uint32_t id) const {
 }
 
 bool BackupDirectory::Has(const BackupFile& file) const {
-  const std::string name = file.StoredName();
-  if (!stored_.contains(name)) return false;
-  const absl::StatusOr<uint64_t> size = files_->FileSize(PathOf(name));
-  return size.ok() && *size == file.size_bytes;
+  return stored_.contains(file.StoredName()) && Check(file, /*copy_to=*/"").ok();
 }
 
 absl::StatusOr<BackupFile> BackupDirectory::Store(const std::string& path, const std::string& name,

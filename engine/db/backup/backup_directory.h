@@ -45,7 +45,8 @@ class BackupDirectory {
 
   // Ensures that the directory contains the file `path`, whose name in the database is `name`.
   // `known` is the result of an earlier call for the same file, or null. If the directory still has
-  // that file, this call reads nothing.
+  // that file, this call reads only the copy. A damaged copy is replaced, which also repairs the
+  // earlier backups that share it.
   absl::StatusOr<BackupFile> Store(const std::string& path, const std::string& name,
                                    const BackupFile* known);
 
@@ -75,6 +76,7 @@ class BackupDirectory {
 
   absl::Status Load();
   absl::StatusOr<BackupFile> Finish(const std::string& path, BackupFile file);
+  // True if the file is there and has its hash. Reads all of it.
   bool Has(const BackupFile& file) const;
   // Removes files that no backup uses. Does nothing if a list can't be read.
   absl::Status RemoveUnused();

@@ -161,8 +161,12 @@ TEST_CASE("damaged and missing files of a backup are found and named", "[db][bac
   REQUIRE(absl::IsDataLoss(found));
   REQUIRE(found.ToString().find(damaged) != std::string::npos);
   REQUIRE(absl::IsDataLoss(RestoreBackup("/far/backups", 1, "/copy", &bench.files)));
-  bench.options.directory = "/copy";
-  REQUIRE_FALSE(DB::Open(bench.options).ok());
+  Options copy = bench.options;
+  copy.directory = "/copy";
+  REQUIRE_FALSE(DB::Open(copy).ok());
+
+  // The next backup doesn't depend on the damaged file.
+  REQUIRE(bench.Restore(bench.Backup().id) == ReadAll(*bench.db));
 }
 
 TEST_CASE("a damaged list is reported, and no file is removed because of it", "[db][backup]") {
@@ -255,8 +259,9 @@ TEST_CASE("the list of a backup has its documented form", "[db][backup]") {
 
 TEST_CASE("a backup works on real files while threads write", "[db][backup][threads]") {
   const vfs::ScratchDirectory scratch;
-  const std::unique_ptr<DB> db =
-      *DB::Open({.directory = scratch.Path("db"), .memory_bytes = 1 << 20});
+  const std::unique_ptr<DB> db = *DB::Open({.directory = scratch.Path("db"),
+                                            .durability = Durability::kProcess,
+                                            .memory_bytes = 1 << 20});
   std::atomic<bool> stop{false};
   std::thread writer([&] {
     // Both keys always have the same value.
