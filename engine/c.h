@@ -45,8 +45,8 @@ void nokv_options_free(nokv_options* options);
 // If `create` is 0, opening a directory without a database fails. The default is 1.
 void nokv_options_set_create_if_missing(nokv_options* options, int create);
 void nokv_options_set_read_only(nokv_options* options, int read_only);
-// If `sync` is 1, each write waits until it survives a power loss. If it is 0, the default, writes
-// survive a crash of the process.
+// If `sync` is 1, the default, each write waits until it survives a power loss. If it is 0, writes
+// survive a crash of the process, and a power loss can take those of the last second.
 void nokv_options_set_sync(nokv_options* options, int sync);
 void nokv_options_set_memory_bytes(nokv_options* options, uint64_t bytes);
 // 1: compresses new tables, which have keys and small values, with LZ4. Also compresses large

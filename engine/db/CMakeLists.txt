@@ -24,7 +24,7 @@ nokv_library(db
 nokv_test(db_test
   SOURCES
     approximate_size_test.cc bulk_load_test.cc db_test.cc disk_damage_test.cc disk_reads_test.cc
-    full_disk_test.cc groups_impl_test.cc groups_space_test.cc hot_keys_test.cc
+    families_test.cc full_disk_test.cc groups_impl_test.cc groups_space_test.cc hot_keys_test.cc
     memory_reads_test.cc multi_get_test.cc never_wait_test.cc parts_test.cc polling_test.cc prefix_test.cc
     seek_merge_test.cc shared_memory_test.cc skipped_rows_test.cc write_batch_test.cc
     ${PROJECT_SOURCE_DIR}/engine/vfs/scratch_directory.cc

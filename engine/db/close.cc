@@ -23,6 +23,7 @@ DBImpl::~DBImpl() {
   }
   upkeep_.reset();
   if (background_ != nullptr) background_->Close();
+  periodic_sync_.reset();
   if (log_ != nullptr) {
     log_->WaitForSyncs();
     log_->spares().Drop();
@@ -44,6 +45,7 @@ DBImpl::~DBImpl() {
 void DBImpl::LeaveToParent() ABSL_NO_THREAD_SAFETY_ANALYSIS {
   const auto leave = [](auto member) { new auto(std::move(member)); };
   leave(std::move(upkeep_));
+  leave(std::move(periodic_sync_));
   leave(std::move(background_));
   leave(std::move(groups_));
   leave(std::move(manifest_));

@@ -390,6 +390,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   absl::Status CheckMayCopy() { return options_.read_only ? absl::OkStatus() : CheckWritable(); }
 
   void StartUpkeep();
+  void StartPeriodicSync();
   void FlushIfQuiet();  // See Groups::FlushIfQuiet().
   void FlushIfUseful() override;
   absl::StatusOr<FrozenState> LinkState(const std::string& directory);
@@ -437,13 +438,14 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
 
   // Allows one CompactRange(), RunValueLogGC(), CommitLoad() or change of families at a time.
   Mutex manual_mutex_;
+  std::set<uint16_t> dropped_families_ ABSL_GUARDED_BY(manual_mutex_);  // Since Open().
 
   // Allows one version edit at a time. Held during its I/O, but never taken to read or write data.
   Mutex install_mutex_;
   std::unique_ptr<CurrentManifest> manifest_ ABSL_GUARDED_BY(install_mutex_);
 
-  // The files of the last backup, by name. The next backup reads them again only if its directory
-  // lacks them.
+  // The files of the last backup, by name. The next backup reads their copies instead of the
+  // originals.
   Mutex backup_mutex_;
   std::map<std::string, BackupFile> backed_up_ ABSL_GUARDED_BY(backup_mutex_);
 
@@ -467,6 +469,7 @@ class DBImpl final : public DB, private ReadState::Owner, private JobHost {
   std::unique_ptr<IntegrityImpl> integrity_;
   std::unique_ptr<BackgroundWork> background_;  // Null in a read-only database.
   std::unique_ptr<PeriodicCall> upkeep_;
+  std::unique_ptr<PeriodicCall> periodic_sync_;
 };
 
 }  // namespace nokv

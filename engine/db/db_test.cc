@@ -24,6 +24,7 @@ struct Bench {
 
   Bench() {
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.segment_bytes_max = 64 << 10;
     options.memory_bytes = 4 << 20;
     options.reserve_bytes = 0;
@@ -300,6 +301,27 @@ TEST_CASE("recovery keeps the bytes of a footer, so that a power cut can't tear 
   const auto after = vfs::ReadFile(*crashed, "/db/000001.log", 1 << 20);
   REQUIRE(after.ok());
   CHECK(before->starts_with(*after));
+}
+
+TEST_CASE("level 1 syncs by itself after the last write", "[db]") {
+  Bench bench;
+  bench.options.environment = {.files = &bench.files};
+  bench.options.background_work = GENERATE(false, true);
+  bench.Open();
+  REQUIRE(bench.db->Set("key", "value").ok());
+
+  const auto survives_power_cut = [&bench] {
+    const auto disk = bench.files.Clone();
+    Random random(1);
+    disk->PowerCut(random, vfs::PowerCutMode::kKeepNothing);
+    Options options = bench.options;
+    options.environment.files = disk.get();
+    return DB::Open(options).value()->Get("key").value() == "value";
+  };
+  for (int looks = 0; looks < 600 && !survives_power_cut(); ++looks) {
+    SystemClock().SleepFor(absl::Milliseconds(100));
+  }
+  CHECK(survives_power_cut());
 }
 
 TEST_CASE("what level 2 finds after a kill survives a power cut", "[db]") {

@@ -43,6 +43,7 @@ struct ColdBench {
   explicit ColdBench(bool is_flushed, Order order = Order::kScattered) {
     Options options;
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.memory_bytes = 64 << 20;
     options.reserve_bytes = 0;
     options.environment = {&files, &clock, &executor};
@@ -84,6 +85,7 @@ struct CrowdedBench {
     db.reset();
     Options options;
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.memory_bytes = kMemoryBytes;
     options.segment_bytes_max = 1 << 20;
     options.reserve_bytes = 0;

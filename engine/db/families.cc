@@ -8,20 +8,26 @@
 // created before the edit, and the memtable of a dropped family is removed after it.
 #include "engine/db/db_impl.h"
 
-#include <algorithm>
+#include <set>
 
 namespace nokv {
 namespace {
 
-// The number for a new family, one above the highest in use.
-absl::StatusOr<uint16_t> NewFamilyId(const lsm::Version& version, std::string_view name) {
-  uint32_t next = 0;
+// A handle is only a number, so a new family must not get the number of a dropped one. Once all
+// numbers were used, it gets one that was dropped before the database was opened.
+absl::StatusOr<uint16_t> NewFamilyId(const lsm::Version& version, std::string_view name,
+                                     const std::set<uint16_t>& dropped_since_open) {
   for (const auto& [id, family] : version.families()) {
     if (family.name == name) return AlreadyExistsError("column family '{}' already exists", name);
-    next = std::max<uint32_t>(next, id + 1u);
   }
-  if (next > UINT16_MAX) return ResourceExhaustedError("all column family numbers are in use");
-  return static_cast<uint16_t>(next);
+  if (version.highest_family() < UINT16_MAX)
+    return static_cast<uint16_t>(version.highest_family() + 1);
+  for (uint16_t id = UINT16_MAX; id > 0; --id) {
+    if (version.family(id) == nullptr && !dropped_since_open.contains(id)) return id;
+  }
+  return ResourceExhaustedError(
+      "all column family numbers are in use; those of dropped families are free after the next "
+      "open");
 }
 
 }  // namespace
@@ -33,7 +39,7 @@ absl::StatusOr<ColumnFamilyHandle> DBImpl::CreateColumnFamily(std::string_view n
                                 name.size());
   }
   MutexLock manual(manual_mutex_);
-  ASSIGN_OR_RETURN(const uint16_t id, NewFamilyId(*state_.version(), name));
+  ASSIGN_OR_RETURN(const uint16_t id, NewFamilyId(*state_.version(), name, dropped_families_));
   absl::Status status = buffer_.PrepareFamily(id);
   if (status.ok()) {
     lsm::VersionEdit edit;
@@ -58,7 +64,7 @@ absl::Status DBImpl::DropColumnFamily(ColumnFamilyHandle column_family) {
     return NotFoundError("no column family {}", column_family.id);
   }
   // Stop writes to the family and flush it, so that recovery finds none of its records after the
-  // edit. A later family may get the same number.
+  // edit.
   absl::Status status = buffer_.CloseFamily(column_family.id);
   if (status.ok()) status = Flush();
   if (status.ok()) {
@@ -72,6 +78,7 @@ absl::Status DBImpl::DropColumnFamily(ColumnFamilyHandle column_family) {
     buffer_.OpenFamily(column_family.id);
     return status;
   }
+  dropped_families_.insert(column_family.id);
   PurgeSoon();
   return absl::OkStatus();
 }

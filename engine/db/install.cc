@@ -128,7 +128,7 @@ absl::Status DBImpl::InstallEdit(const lsm::VersionEdit& edit, const MemtableSet
   if (is_load) StopPoints();
   load == 0 ? state_.Install(after, flushed) : state_.InstallLoad(after, load);
   const bool do_points_fit = LimitPoints(*after);
-  // A new column family may get the number of a dropped one.
+  // Reads with the handle of a dropped column family must not find its keys.
   if (is_load || !edit.dropped_families.empty() || points_->wants_numbers() || !do_points_fit) {
     RenewPoints();
   }

@@ -98,6 +98,7 @@ absl::StatusOr<std::unique_ptr<DBImpl>> DBImpl::Open(const Options& options,
   if (!options.read_only) {
     RETURN_IF_ERROR(MissingIsDamage(db->StartWriting(std::move(recovered), report)));
     db->StartBackgroundWork();
+    db->StartPeriodicSync();
   }
   report->seconds = static_cast<double>(db->clock_.MonotonicNanos() - started) / 1e9;
   db->StartUpkeep();

@@ -30,6 +30,7 @@ TEST_CASE("databases that share memory stay within one budget", "[db]") {
   ManualExecutor executor;
   Options options;
   options.memory_bytes = 1 << 20;
+  options.durability = Durability::kProcess;
   options.reserve_bytes = 0;
   options.background_work = false;
   options.environment = {&files, &clock, &executor};

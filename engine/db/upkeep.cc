@@ -8,6 +8,8 @@ namespace nokv {
 namespace {
 
 constexpr absl::Duration kUpkeepInterval = absl::Seconds(2);
+// At level 1, a write is durable within a second if a sync takes at most 250 ms.
+constexpr absl::Duration kSyncPause = absl::Milliseconds(500);
 constexpr int kLooksAtFullDiskMax = 32;  // About a minute.
 
 // Even a few deletions are flushed if they free this much.
@@ -60,6 +62,18 @@ void DBImpl::StartUpkeep() {
   });
 }
 
+// Starts the syncs of level 1. They have their own thread, so that no other work delays them. A
+// store syncs from its loop, and a simulation, which has its own executor and clock, allows no
+// threads.
+void DBImpl::StartPeriodicSync() {
+  const Environment& environment = options_.environment;
+  const bool is_simulated = environment.executor != nullptr && environment.clock != nullptr;
+  if (options_.durability == Durability::kPower || has_groups_ || is_simulated) return;
+  // Without new writes, the call does nothing. After a failure, writers get the error.
+  periodic_sync_ =
+      std::make_unique<PeriodicCall>(kSyncPause, [this] { SyncAppended().IgnoreError(); });
+}
+
 void DBImpl::FlushIfQuiet() {
   if (!options_.background_work || !CheckWritable().ok()) return;
   ChargeMemory();
@@ -105,6 +119,9 @@ absl::Status DBImpl::CompactRange(ColumnFamilyHandle column_family, std::string_
                                   std::string_view end) {
   RETURN_IF_ERROR(Flush());
   MutexLock manual(manual_mutex_);
+  if (state_.version()->family(column_family.id) == nullptr) {
+    return InvalidArgumentError("no column family {}", column_family.id);
+  }
   background_->Pause();
   absl::StatusOr<bool> more = true;
   while (more.ok() && *more) more = background_->CompactNow(column_family.id, start, end);

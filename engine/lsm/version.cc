@@ -154,6 +154,7 @@ absl::Status Version::ApplyFamilies(const VersionEdit& edit) {
     if (!families_.try_emplace(family.id, Family{family.name, {}}).second) {
       return DataLossError("manifest: column family {} is created twice", family.id);
     }
+    highest_family_ = std::max(highest_family_, family.id);
   }
   for (const uint16_t id : edit.dropped_families) {
     const auto found = families_.find(id);
@@ -309,6 +310,11 @@ VersionEdit Version::ToEdit() const {
         edit.new_tables.push_back({id, level, table->number, table->summary});
       }
     }
+  }
+  if (highest_family_ > 0 && !families_.contains(highest_family_)) {
+    // Creating and dropping the family again keeps its number taken.
+    edit.new_families.push_back({highest_family_, "dropped"});
+    edit.dropped_families.push_back(highest_family_);
   }
   return edit;
 }

@@ -126,6 +126,9 @@ class Version {
 
   const std::map<uint16_t, Family>& families() const { return families_; }
 
+  // The highest number that a family has ever had.
+  uint16_t highest_family() const { return highest_family_; }
+
   const Family* family(uint16_t id) const {
     const auto found = families_.find(id);
     return found == families_.end() ? nullptr : &found->second;
@@ -186,6 +189,7 @@ class Version {
   void IndexHosts();
 
   std::map<uint16_t, Family> families_;
+  uint16_t highest_family_ = 0;
   std::map<uint32_t, SegmentSpace> segments_;
   std::map<uint32_t, ValueFileSpace> value_files_;
   std::map<uint32_t, uint64_t> held_segments_;

@@ -185,6 +185,7 @@ class Round {
 
 [[noreturn]] void RunAndDie(const std::string& directory, uint64_t seed, Rows rows) {
   nokv_options* const options = nokv_options_create();
+  nokv_options_set_sync(options, 0);
   nokv_options_set_memory_bytes(options, 1 << 20);  // Each round has several flushes.
   nokv_options_set_compression(options, static_cast<int>(seed % 2));
   nokv_db* db = nullptr;

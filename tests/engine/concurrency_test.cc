@@ -309,6 +309,7 @@ void RunCrowd(vfs::FileSystem& files, const std::string& directory, bool prefer_
   const std::unique_ptr<Executor> executor = NewThreadPool(2);
   Options options;
   options.directory = directory;
+  options.durability = Durability::kProcess;
   options.memory_bytes = 1 << 20;
   options.segment_bytes_max = 256 << 10;
   options.log_distance_bytes_max = 1 << 20;

@@ -58,6 +58,7 @@ void KeepUpForEver(DB& db, const std::string& directory) {
 Options LoadOptions(const std::string& directory) {
   Options options;
   options.directory = directory;
+  options.durability = Durability::kProcess;
   options.memory_bytes = 2 << 20;
   options.segment_bytes_max = 1 << 20;
   options.log_distance_bytes_max = 4 << 20;

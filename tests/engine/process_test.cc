@@ -22,7 +22,9 @@
 namespace nokv::process_test {
 namespace {
 
-std::unique_ptr<DB> OpenOrDie(const Options& options) {
+// Uses level 1, because these tests make thousands of single writes to a real disk.
+std::unique_ptr<DB> OpenOrDie(Options options, Durability level = Durability::kProcess) {
+  options.durability = level;
   auto db = DB::Open(options);
   REQUIRE_OK(db.status());
   return *std::move(db);
@@ -289,12 +291,12 @@ TEST_CASE("a lack of descriptors passes, at whichever call it begins", "[process
     vfs::FaultFileSystem files(vfs::PosixFileSystem());
     ManualClock clock;
     ManualExecutor executor;
-    Options options{.directory = scratch.Path("db"), .durability = Durability::kPower};
+    Options options{.directory = scratch.Path("db")};
     options.segment_bytes_max = 64 << 10;
     options.reserve_bytes = 0;
     options.environment = {&files, &clock, &executor};
     std::optional<DescriptorLimit> limit;
-    std::unique_ptr<DB> db = OpenOrDie(options);
+    std::unique_ptr<DB> db = OpenOrDie(options, Durability::kPower);
     // After a failed append, the next edit replaces the manifest.
     files.FailNth(Kind::kAppend, 1, ResourceExhaustedError("the disk is full"));
     REQUIRE_FALSE(db->CreateColumnFamily("other").ok());
@@ -324,7 +326,7 @@ TEST_CASE("a lack of descriptors passes, at whichever call it begins", "[process
     REQUIRE_OK(db->CompactRange({}, "", ""));
     REQUIRE_OK(db->Verify());
     db.reset();
-    REQUIRE(CountKeys(*OpenOrDie(options), 4) == written);
+    REQUIRE(CountKeys(*OpenOrDie(options, Durability::kPower), 4) == written);
   }
 }
 

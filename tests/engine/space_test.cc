@@ -52,6 +52,7 @@ struct World {
 Options ScaledOptions(const World& world) {
   Options options;
   options.directory = world.directory;
+  options.durability = Durability::kProcess;
   options.environment = {world.files, world.clock, world.executor};
   options.sorted_after_scans = world.sorted_after_scans;
   if (world.manual == nullptr) return options;  // The defaults.
@@ -211,6 +212,7 @@ TEST_CASE("space comes back after deletes although nobody writes or asks for it"
   const vfs::ScratchDirectory scratch;
   Options options;
   options.directory = scratch.Path("db");
+  options.durability = Durability::kProcess;
   auto db = DB::Open(options);
   REQUIRE(db.status().ToString() == "OK");
   constexpr uint64_t kKeys = 100'000;

@@ -125,6 +125,7 @@ TEST_CASE("a flush that failed in a shortage is tried again when the shortage en
   ManualExecutor executor;
   const auto db =
       DB::Open({.directory = "/db",
+                .durability = Durability::kProcess,
                 .environment = {.files = &files, .clock = &clock, .executor = &executor}});
   REQUIRE_OK(db.status());
   REQUIRE_OK((*db)->Set("key", "value"));

@@ -132,7 +132,7 @@ TEST_CASE("places of values that have changed or moved lead to no old value", "[
     // Two reads of each value. Without a known place, only the second would count.
     REQUIRE(PointReads(db) >= before + kReadsMin * 3 / 4);
   }
-  SECTION("a column family with the number of a dropped one") {
+  SECTION("a dropped column family") {
     const ColumnFamilyHandle first = *db.CreateColumnFamily("first");
     REQUIRE_OK(db.Apply({.kind = ChangeKind::kSet,
                          .column_family = first,
@@ -146,7 +146,7 @@ TEST_CASE("places of values that have changed or moved lead to no old value", "[
     REQUIRE(value == Value(1, 1));
     REQUIRE_OK(db.DropColumnFamily(first));
     const ColumnFamilyHandle second = *db.CreateColumnFamily("second");
-    REQUIRE(second == first);
+    REQUIRE(absl::IsInvalidArgument(db.Get({.column_family = first}, Key(1), &value).status()));
     REQUIRE(!*db.Get({.column_family = second}, Key(1), &value));
   }
 }

@@ -77,7 +77,8 @@ TEST_CASE("a write between the read and the write of Merge() is not lost", "[db]
 
 TEST_CASE("counters that many threads share lose no update", "[db][threads]") {
   const vfs::ScratchDirectory scratch;
-  Options options{.directory = scratch.Path("db"), .memory_bytes = 1 << 20};
+  Options options{
+      .directory = scratch.Path("db"), .durability = Durability::kProcess, .memory_bytes = 1 << 20};
   options.merge = Add;
   const std::unique_ptr<DB> db = *DB::Open(options);
   constexpr int kThreads = 8;

@@ -291,8 +291,9 @@ TEST_CASE("transactions of several threads have the result of some order", "[db]
   constexpr int kSeats = 150;
   const vfs::ScratchDirectory scratch;
   // Little memory, so that flushes come between reads and commits.
-  const std::unique_ptr<DB> db =
-      *DB::Open({.directory = scratch.Path("db"), .memory_bytes = 256 << 10});
+  const std::unique_ptr<DB> db = *DB::Open({.directory = scratch.Path("db"),
+                                            .durability = Durability::kProcess,
+                                            .memory_bytes = 256 << 10});
   for (int i = 0; i < kAccounts; ++i) REQUIRE(db->Set(fmt::format("account{}", i), "100").ok());
   std::atomic<int> failures{0};
 

@@ -21,6 +21,7 @@ struct Database {
 
   explicit Database(Options options = {}) {
     options.directory = "/db";
+    options.durability = Durability::kProcess;
     options.segment_bytes_max = 1 << 20;
     options.reserve_bytes = 0;
     options.environment.files = &files;
