@@ -56,7 +56,7 @@ def main() -> None:
         for memory in (None, "128MiB", "2MiB"):
             with tempfile.TemporaryDirectory() as folder:
                 port = free_port()
-                ours = [sys.argv[1], "--workdir", f"{folder}/data", "--addr", f"127.0.0.1:{port}"]
+                ours = [sys.argv[1], "--workdir", f"{folder}/data", "--durability", "L1", "--addr", f"127.0.0.1:{port}"]
                 theirs = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", ""]
                 server = (Daemon(f"nokv-redis --memory {memory}", [*ours, "--memory", memory], f"{folder}/log")
                           if memory else Daemon("redis-server", theirs, f"{folder}/log"))

@@ -68,7 +68,8 @@ class MemoryLimit:
 
 def start(program: str, folder: str, limit: MemoryLimit, limit_mib: int) -> subprocess.Popen[bytes]:
     server = subprocess.Popen([program, "--workdir", os.path.join(folder, "data"), "--addr", f"127.0.0.1:{PORT}",
-                               "--memory", f"{limit_mib // 4}m", "--log-level", "warning"], preexec_fn=limit.enter)
+                               "--memory", f"{limit_mib // 4}m", "--durability", "L1", "--log-level", "warning"],
+                              preexec_fn=limit.enter)
     for _ in range(100):
         answer = subprocess.run(["redis-cli", "-p", str(PORT), "ping"], capture_output=True, check=False).stdout
         if answer == b"PONG\n":

@@ -6,7 +6,7 @@ The tests are those of redis-benchmark, and xadd. Without any, they are set, get
 stands for tests of all types of values.
 
 The gateway must answer on PORT. A redis-server with an append-only file, synced every second, is
-started on REDIS_PORT in a folder of its own and ended again: like the gateway at its default level,
+started on REDIS_PORT in a folder of its own and ended again: like a gateway with --durability L1,
 it promises that an acknowledged write survives the process, and not that it survives a power cut.
 
 The speed of a shared machine changes within seconds. So a round runs one command on both servers,

@@ -118,11 +118,11 @@ def start_nokv(variant: Variant, processes: Group) -> Server:
 def start_embedded(variant: Variant, processes: Group) -> Server:
     """Starts a gateway with a database of its own, which doesn't sync each write."""
     flags = ["--workdir", os.path.join(processes.folder, "data")]
-    if not variant.is_secured:
-        return start_gateway(variant, processes, flags, None)
-    secrets = Secrets(variant.programs, processes)
-    secrets.enable_checking(flags, KEY_PREFIXES)
-    return start_gateway(variant, processes, [*flags, *secrets.node_flags], secrets)
+    secrets = Secrets(variant.programs, processes) if variant.is_secured else None
+    if secrets:
+        secrets.enable_checking(flags, KEY_PREFIXES)
+        flags += secrets.node_flags
+    return start_gateway(variant, processes, [*flags, "--durability", "L1"], secrets)
 
 
 def start_redis(program: str, programs_of_nokv: str | None, processes: Group) -> Server:

@@ -96,8 +96,8 @@ absl::Status ServeEmbedded(const Settings& settings, daemon::Security& security)
   ASSIGN_OR_RETURN(const std::unique_ptr<DB> db, OpenDatabase(settings, &report));
   if (report.bytes_cut > 0) {
     spdlog::warn(
-        "recovery truncated the log: it removed {} bytes ({} complete records) from {} on; none of "
-        "these writes was acknowledged",
+        "recovery truncated the log: it removed {} bytes ({} complete records) from {} on; at L2, "
+        "none of these writes was acknowledged",
         report.bytes_cut, report.records_cut, report.cut_position);
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<backend::EmbeddedBackend> backend,

@@ -41,7 +41,7 @@ struct Words {
   std::optional<uint16_t> replica_port;
   std::optional<uint16_t> advertised_replica_port;
   std::string metrics_address;
-  std::string durability = "L1";
+  std::string durability = "L2";
   std::string memory;
   std::string maxmemory = "0";
   std::string maxmemory_policy = "noeviction";
@@ -75,9 +75,10 @@ void DescribeCluster(CLI::App& app, Words& words) {
   app.add_option("--config,--raft-config", words.config,
                  "Serve the cluster in this topology file, instead of an embedded database")
       ->type_name("FILE");
-  app.add_option("--pd-addr", words.pd_address,
-                 "Serve the cluster of the placement driver (PD) at one of these addresses; "
-                 "replaces those in --config")
+  app.add_option(
+         "--pd-addr", words.pd_address,
+         "Serve the cluster of the placement driver (PD) at one of these addresses; "
+         "replaces those in --config. Default without --config and --workdir: $NOKV_PD_ADDR")
       ->type_name("HOST:PORT[,...]");
   daemon::AddExpectClusterFlag(app, words.expect_cluster_id);
   app.add_option("--scope,--addr-scope", words.scope,
@@ -180,9 +181,9 @@ void Describe(CLI::App& app, Words& words) {
       ->type_name("PATH");
   app.add_option("--addr", words.address, "Address for Redis clients")->type_name("HOST:PORT");
   DescribeDiscovery(app, words);
-  app.add_option(
-         "--durability", words.durability,
-         "Acknowledged writes survive a crash of the process (L1), or also a power loss (L2)")
+  app.add_option("--durability", words.durability,
+                 "L2: acknowledged writes survive a power loss. L1: writes don't wait for the "
+                 "disk, and a power loss can take those of the last second")
       ->type_name("L1|L2");
   app.add_option("--memory", words.memory,
                  "Memory for write buffers and caches. Default: 512MiB, or half of the machine's "
@@ -213,7 +214,7 @@ void Describe(CLI::App& app, Words& words) {
       ->type_name("LEVEL");
   if (kHasCluster) DescribeCluster(app, words);
   app.footer(
-      "Example: nokv-redis --workdir /var/lib/nokv --durability L2 --metrics-addr 127.0.0.1:9100\n"
+      "Example: nokv-redis --workdir /var/lib/nokv --metrics-addr 127.0.0.1:9100\n"
       "Exit codes: 0 stopped by a signal, 1 failure, 2 invalid command line.");
 }
 
@@ -238,31 +239,42 @@ absl::StatusOr<net::Address> AddressOf(std::string_view flag, const std::string&
 // Returns the settings of the cluster, or nullopt for an embedded database. Returns an error if
 // flags of the other mode were given.
 absl::StatusOr<std::optional<ClusterSettings>> ClusterOf(const CLI::App& app, const Words& words) {
-  const bool is_cluster = !words.config.empty() || !words.pd_address.empty();
-  if (!kHasCluster) return std::nullopt;
-  const auto was_given = [&app](const char* flag) { return app.count(flag) > 0; };
-  if (!is_cluster) {
+  const auto was_given = [&app](const char* flag) {
+    const CLI::Option* const option = app.get_option_no_throw(flag);
+    return option != nullptr && option->count() > 0;
+  };
+  const bool is_named = was_given("--config") || was_given("--pd-addr");
+  const bool uses_variable = !is_named && !was_given("--workdir");
+  const std::string pd_address =
+      uses_variable ? daemon::Variable("NOKV_PD_ADDR") : words.pd_address;
+  if (words.config.empty() && pd_address.empty()) {
+    if (is_named) return InvalidArgumentError("--config or --pd-addr is empty: name the cluster");
     for (const char* const flag : kClusterFlags) {
       if (!was_given(flag)) continue;
       return InvalidArgumentError("{} works only with a cluster: add --config or --pd-addr", flag);
     }
     return std::nullopt;
   }
+  if (!kHasCluster) {
+    return InvalidArgumentError(
+        "NOKV_PD_ADDR is set, but this build serves no clusters: add --workdir");
+  }
   for (const char* const flag : kEmbeddedFlags) {
     if (!was_given(flag)) continue;
     return InvalidArgumentError(
-        "{} works only with an embedded database: remove it, or remove --config and --pd-addr",
-        flag);
+        "{} works only with an embedded database: remove it, or {}", flag,
+        uses_variable ? "add --workdir to override NOKV_PD_ADDR" : "remove --config and --pd-addr");
   }
   ClusterSettings cluster;
   if (!words.config.empty()) {
     absl::StatusOr<ClusterSettings> read = ReadTopology(words.config, words.scope);
-    if (!read.ok() && words.pd_address.empty()) return read.status();
+    if (!read.ok() && pd_address.empty()) return read.status();
     cluster = read.ok() ? *std::move(read) : ClusterSettings{.topology_error = read.status()};
   }
-  if (!words.pd_address.empty()) {
-    RETURN_IF_ERROR(net::CheckAddressList("--pd-addr", words.pd_address));
-    cluster.pd_address = words.pd_address;
+  if (!pd_address.empty()) {
+    RETURN_IF_ERROR(
+        net::CheckAddressList(uses_variable ? "NOKV_PD_ADDR" : "--pd-addr", pd_address));
+    cluster.pd_address = pd_address;
   }
   if (!absl::ParseDuration(AbslView(words.timeout), &cluster.command_timeout) ||
       cluster.command_timeout < absl::Milliseconds(1) || cluster.command_timeout > absl::Hours(1)) {
@@ -433,9 +445,9 @@ absl::StatusOr<Settings> Interpret(const CLI::App& app, const Words& words) {
   if (!words.metrics_address.empty()) {
     ASSIGN_OR_RETURN(settings.metrics_address, AddressOf("--metrics-addr", words.metrics_address));
   }
-  if (words.durability == "L2") {
-    settings.durability = Durability::kPower;
-  } else if (words.durability != "L1") {
+  if (words.durability == "L1") {
+    settings.durability = Durability::kProcess;
+  } else if (words.durability != "L2") {
     return InvalidArgumentError("--durability {} is neither L1 nor L2", words.durability);
   }
   ASSIGN_OR_RETURN(settings.scrub_interval, daemon::ScrubIntervalOf(words.scrub_interval));

@@ -44,7 +44,7 @@ struct Settings {
   std::optional<SentinelSettings> sentinel = {};
   bool is_in_cluster_mode = false;  // Appears as Redis Cluster, with or without `cluster`.
   std::optional<net::Address> metrics_address;
-  Durability durability = Durability::kProcess;
+  Durability durability = Durability::kPower;
   uint64_t memory_bytes = 512ull << 20;
   uint64_t data_bytes_max = 0;  // 0: no limit.
   std::string eviction_policy = "noeviction";

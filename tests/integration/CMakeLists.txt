@@ -149,6 +149,11 @@ target_link_libraries(change_value PRIVATE nokv::engine nokv_build_flags)
 nokv_cluster_test(replica_comparison_test WAITS $<TARGET_FILE:change_value>)
 nokv_cluster_test(flipped_bits_test WAITS)
 
+# Writes with the default options of the library, in C++ and in C.
+add_executable(default_writer programs/default_writer.cc)
+target_link_libraries(default_writer PRIVATE nokv::engine nokv_c nokv_build_flags)
+nokv_cluster_test(power_cut_test WAITS $<TARGET_FILE:default_writer>)
+
 # Tests load this library into a store with LD_PRELOAD, so it links to nothing of NoKV.
 add_library(nokv_stalled_disk MODULE programs/stalled_disk.cc)
 target_link_libraries(nokv_stalled_disk PRIVATE nokv_build_flags)

@@ -4,6 +4,7 @@
 #include "cmd/nokv/doctor/observe.h"
 #include "cmd/nokv/doctor/report.h"
 #include "cmd/nokv/layout.h"
+#include "ops/daemon/password_source.h"
 #include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
@@ -32,6 +33,9 @@ absl::StatusOr<doctor::Plan> DoctorsPlan(doctor::Words words) {
   std::array<char, 256> name{};
   if (::gethostname(name.data(), name.size() - 1) == 0 && name[0] != '\0') {
     words.host_name = name.data();
+  }
+  if (words.program == "redis" && words.config.empty() && words.pd_addr.empty() && !words.workdir) {
+    words.pd_addr = daemon::Variable("NOKV_PD_ADDR");  // As nokv-redis does.
   }
   if (words.config.empty()) return doctor::PlanOf(words, nullptr);
   ASSIGN_OR_RETURN(const absl::Duration timeout, doctor::TimeoutOf(words));

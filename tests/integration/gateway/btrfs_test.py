@@ -6,41 +6,17 @@ Needs root, mkfs.btrfs and a kernel that can mount a file as a volume.
 """
 
 import contextlib
-import ctypes
 import os
-import shutil
 import subprocess
 import sys
 import unittest
 
-from harness import redis_server
+from harness import redis_server, volumes
 from harness.daemons import wait_until
 
-CLONE_NEWNS = 0x20000
 IMAGE_BYTES = 400 << 20
 KEYS = 8
 PROGRAMS = VOLUME = None  # Set below.
-
-
-def mount_image(folder):
-    """The path of a new btrfs volume that only this process and its children see, or why there is none."""
-    if os.geteuid() != 0:
-        return None, "mounting needs root"
-    if shutil.which("mkfs.btrfs") is None:
-        return None, "there is no mkfs.btrfs"
-    if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
-        return None, "there are no mount namespaces"
-    image, volume = os.path.join(folder, "image"), os.path.join(folder, "volume")
-    with open(image, "wb") as file:
-        file.truncate(IMAGE_BYTES)
-    os.mkdir(volume)
-    # Fails in a chroot, where / is no mount point. Others may then see the volume during the test.
-    subprocess.run(["mount", "--make-rprivate", "/"], capture_output=True)
-    for command in (["mkfs.btrfs", "--quiet", image], ["mount", "-o", "loop", image, volume]):
-        result = subprocess.run(command, capture_output=True, text=True)
-        if result.returncode != 0:
-            return None, f"{command[0]}: {result.stderr.strip()}"
-    return volume, None
 
 
 def fill(path):
@@ -89,7 +65,7 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     PROGRAMS = os.path.abspath(sys.argv.pop(1))
     with redis_server.scratch() as scratch:
-        VOLUME, why_not = mount_image(scratch)
+        VOLUME, why_not = volumes.mount_image(scratch, "btrfs", IMAGE_BYTES)
         if VOLUME is None:
             redis_server.skip(why_not)
         try:

@@ -83,9 +83,11 @@ class Raw:
 
 class Nokv:
     """A nokv-redis process on a free port. `directory` outlives it; None: `flags` name a cluster.
-    `prefix` executes it."""
+    `prefix` executes it. Writes don't wait for the disk, unless `flags` ask for that."""
 
     def __init__(self, binary, directory, *flags, prefix=(), **popen):
+        if directory and "--durability" not in flags:
+            flags = ("--durability", "L1", *flags)
         self.port = free_port()
         self.process = subprocess.Popen(
             [*prefix, binary, *(["--workdir", directory] if directory else []),

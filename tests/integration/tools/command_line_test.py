@@ -13,7 +13,7 @@ import subprocess
 from pathlib import Path
 from unittest import mock
 
-from harness import cluster_case
+from harness import cluster_case, redis_server
 from harness.daemons import free_port
 
 SOURCES = Path(__file__).resolve().parents[3]
@@ -51,7 +51,7 @@ class Commands(Case):
 
 
 class PdVariable(Case):
-    def test_clients_use_it_and_daemons_do_not(self):
+    def test_clients_use_it_and_daemons_of_a_topology_do_not(self):
         with pd_variable(INVALID):
             self.cluster.start()
         address = self.cluster.topology["pd"]["addr"]
@@ -65,6 +65,21 @@ class PdVariable(Case):
             self.assertEqual(self.nokv(f"kv get --pd-addr {address} set"), "set")
             self.assertIn(address, self.nokv(f"pd-member list --config '{self.cluster.config}'"))
 
+    def test_a_gateway_without_another_target_serves_that_cluster(self):
+        self.cluster.start()
+        self.write()
+        with pd_variable(self.cluster.topology["pd"]["addr"]):
+            gateway = redis_server.Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), None)
+        self.addCleanup(gateway.kill)
+        self.assertEqual(gateway.connect().ask("GET", "kept"), redis_server.bulk("yes"))
+
+    def test_a_mistake_opens_no_embedded_database(self):
+        for value, line, word in [(INVALID, "", "NOKV_PD_ADDR"), ("pd:2379", "--durability L1", "NOKV_PD_ADDR"),
+                                  ("", "--pd-addr ''", "is empty"), ("", "--config ''", "is empty")]:
+            with self.subTest(line), pd_variable(value):
+                self.refused(["nokv-redis", *shlex.split(line)], word, codes=(cluster_case.USAGE,))
+        self.assertFalse(os.path.exists("nokv-data"))
+
     def test_an_invalid_value_is_named(self):
         for line in ["kv get k", "txn", "mvcc k", "status", "hot", "region list", "store list",
                      "user list", "auth status", "backup create --backups b",
@@ -72,6 +87,8 @@ class PdVariable(Case):
             with self.subTest(line), pd_variable(INVALID):
                 self.refused(["nokv", *line.split()], INVALID, "NOKV_PD_ADDR",
                              codes=(cluster_case.USAGE,))
+        with pd_variable(INVALID):
+            self.refused(["nokv", "doctor", "redis"], INVALID, codes=(cluster_case.USAGE,))
 
     def test_an_empty_value_is_no_target(self):
         with pd_variable(""):
@@ -84,6 +101,7 @@ class PdVariable(Case):
         self.nokv("backup restore --backups b 1 --to restored")
         self.assertEqual(self.nokv("get --workdir restored k"), "v")
         self.assertNotIn(INVALID, repr(self.run_program("nokv", "doctor")))
+        redis_server.Nokv(os.path.join(cluster_case.PROGRAMS, "nokv-redis"), "db").kill()
         unused = f"127.0.0.1:{free_port()}"
         for line in ["user list --workdir db", "user list --workdir ''", "status --config absent",
                      "backup restore --backups b 1 --to ''", "import --rdb absent --workdir new",
