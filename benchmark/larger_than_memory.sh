@@ -14,7 +14,7 @@ mkdir -p "$directory"
 
 for distribution in uniform zipfian; do
   name=$directory/larger-than-memory-$distribution
-  arguments=(--engines "nokv,rocksdb,leveldb,lmdb" --workloads "load,C,E,A"
+  arguments=(--durability L1 --engines "nokv,rocksdb,leveldb,lmdb" --workloads "load,C,E,A"
     --distribution "$distribution" --records "$records" --operations 200000 --scans 200000
     --warmup 5000 --seconds 120 --memory 64m --memory-limit 256m --runs "$runs"
     --dir "$directory" --json "$name.json")

@@ -37,7 +37,7 @@ table() {
 }
 
 engines=nokv,rocksdb,leveldb,lmdb
-table l1 --engines $engines,null --workloads load,A,B,C,M,D,E,F --runs "$runs"
-table l1-two-threads --engines $engines --threads 2 --runs "$runs"
+table l1 --engines $engines,null --durability L1 --workloads load,A,B,C,M,D,E,F --runs "$runs"
+table l1-two-threads --engines $engines --durability L1 --threads 2 --runs "$runs"
 table l2 --engines $engines --durability L2 --workloads load,A,F --records 60000 \
   --operations 60000 --warmup 2000 --runs "$runs"

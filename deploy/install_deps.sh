@@ -61,6 +61,7 @@ test_packages=(
   curl
   debootstrap
   e2fsprogs
+  e2fsprogs
   flake8
   fonts-liberation
   git

@@ -95,7 +95,8 @@ class Comparison:
         pathlib.Path(f"{data}.txt").write_text(
             "".join(f"COPY first {key}\r\n" for key in range(size // value_bytes)))
         with Group(self.folder) as group:
-            group.add(group.daemon("gateway", [f"{self.nokv}-redis", "--workdir", data, "--addr", f"127.0.0.1:{port}"]))
+            group.add(group.daemon("gateway", [f"{self.nokv}-redis", "--workdir", data, "--durability", "L1",
+                                               "--addr", f"127.0.0.1:{port}"]))
             group.wait_until("the gateway serves", lambda: cluster_processes.ask(port, "DBSIZE") == b":0\r\n")
             cluster_processes.ask(port, "SET", "first", "x" * value_bytes)
             run(["redis-cli", "-p", str(port), "--pipe", "--pipe-timeout", "0"], f"{data}.txt")
