@@ -14,7 +14,7 @@ Creates the directory of each store in a topology file, with its first regions, 
 the stores. A store also creates its directory when it starts. So you need this script only to look
 at the directories, or to move them, before the first start.
 
-The placement driver (PD) must be running, because the stores get the ID of the cluster from it.
+The placement driver (PD) must run and have had `nokv init`: the stores get the cluster's ID from it.
 Directories that exist are compared with the file and not changed, so you can run the script again.
 It fails if a store is running, or if its directory has other regions than the file.
 

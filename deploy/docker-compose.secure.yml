@@ -63,6 +63,7 @@ services:
   nokv-pd: *node
   nokv-pd2: *node
   nokv-pd3: *node
+  nokv-init: *node
   nokv-node1: *node
   nokv-node2: *node
   nokv-node3: *node

@@ -24,11 +24,17 @@ x-service: &service
   stop_grace_period: 30s
 
 # The service nokv-pd builds the image, so the others come after it. They must not wait until it is
-# healthy: the first PD bootstraps a cluster only when the other two answer, and after a restart it needs
-# one of them for a majority. Stores and gateways wait for PD by themselves.
+# healthy: a new cluster is created only when all three PDs answer, and after a restart the first needs
+# another for a majority. Stores and gateways wait for PD by themselves.
 x-after-build: &after-build
   <<: *service
   depends_on: [nokv-pd]
+
+# `up --wait` accepts a service that ends only if another one waits for that.
+x-after-init: &after-init
+  <<: *service
+  depends_on:
+    nokv-init: {condition: service_completed_successfully}
 
 x-pds: &pds nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379
 
@@ -71,6 +77,22 @@ services:
     volumes: ["pd-3:/var/lib/nokv"]
     ports: ["127.0.0.1:2381:2379", "127.0.0.1:9112:9100"]
 
+  # Creates the cluster at the first start, and notes that in its own volume. So it does nothing at
+  # later starts, even if the volumes of the PDs are missing.
+  nokv-init:
+    image: nokv
+    depends_on: [nokv-pd, nokv-pd2, nokv-pd3]
+    command:
+      - sh
+      - -ec
+      - |
+        cd /var/lib/nokv
+        test ! -e created || exit 0
+        nokv init --if-not-exists --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379
+        touch created
+        sync created .
+    volumes: ["init:/var/lib/nokv"]
+
   nokv-node1:
     <<: *after-build
     command: [nokv, serve, --pd-addr, *pds, --workdir, /var/lib/nokv/store-1,
@@ -103,7 +125,7 @@ services:
   # For clients of Redis Cluster, set NOKV_GATEWAY_OPTIONS=--cluster-mode in the environment or in
   # .env. It is not the default, because other clients then get only half of the keys from SCAN.
   nokv-redis:
-    <<: *after-build
+    <<: *after-init
     command: >
       nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
       --sentinel-addr 0.0.0.0:26379 --replica-port 6390
@@ -112,7 +134,7 @@ services:
     ports: ["127.0.0.1:6380:6380", "127.0.0.1:26379:26379", "127.0.0.1:6390:6390", "127.0.0.1:9100:9100"]
 
   nokv-redis2:
-    <<: *after-build
+    <<: *after-init
     command: >
       nokv-redis --pd-addr nokv-pd:2379,nokv-pd2:2379,nokv-pd3:2379 --addr 0.0.0.0:6380 --insecure
       --sentinel-addr 0.0.0.0:26380 --replica-port 6391
@@ -135,6 +157,7 @@ services:
     ports: ["127.0.0.1:${NOKV_PROMETHEUS_PORT:-9090}:9090"]
 
 volumes:
+  init:
   pd:
   pd-2:
   pd-3:

@@ -10,6 +10,7 @@
 #    CLUSTER NODES must name the published ports.
 # 7. Checks that Prometheus reaches every daemon and has the alerts.
 # 8. Stops everything. All exit codes must be 0, and only named volumes may remain.
+#    A start without the first PD's volume must find the same cluster.
 # 9. Adds docker-compose.secure.yml, first to this cluster and then to a new one. Only users with TLS get
 #    data, also after a renewal of the certificates and after all containers were killed.
 #
@@ -96,7 +97,7 @@ wait_for() {
 }
 
 up() {
-  services=$("${project[@]}" config --services | grep -cvxE 'nokv-(certs|users)')  # These two end.
+  services=$("${project[@]}" config --services | grep -cvxE 'nokv-(certs|init|users)')  # These end.
   timeout "$healthy_seconds" "${project[@]}" up --detach --no-build || fail "up ends with $?"
   wait_for "all containers are healthy" is_healthy
 }
@@ -302,6 +303,16 @@ for container in $(containers); do
     [[ $volume == "$name"_* ]] || fail "container $container has an unnamed volume: $volume"
   done
 done
+
+say "a start without the volume of the first PD"
+"${project[@]}" down
+docker volume rm "${name}_pd" >/dev/null
+timeout "$healthy_seconds" "${project[@]}" up --detach --no-build || fail "up ends with $?"
+wait_for "the old data" says 131 "$nokv" kv get --pd-addr "$pds" zoe
+! says "created cluster" "${project[@]}" logs nokv-init || fail "a second cluster was created"
+member=$("$nokv" pd-member list --pd-addr "$pds" | awk '$2 == "nokv-pd:2379" { print $1 }')
+wait_for "the old member is removed" "$nokv" pd-member remove "$member" --pd-addr "$pds"
+wait_until_all_serve
 
 say "TLS and users for this cluster"
 unset NOKV_GATEWAY_OPTIONS

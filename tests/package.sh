@@ -108,6 +108,7 @@ expect hello on nokv get --workdir /var/lib/nokv/redis --redis greeting
 say "a cluster of services"
 sed -i 's/^OPTIONS=/#&/; s/^#\(OPTIONS="--config\)/\1/' "$machine/etc/nokv/nokv-redis.env"
 quietly on systemctl enable --now nokv-pd nokv-serve@1 nokv-serve@2 nokv-serve@3 nokv-redis
+quietly on nokv init --config /etc/nokv/topology.json
 wait_for "the cluster serves" is_ready
 expect OK redis SET greeting "hello, all"
 on systemctl kill --signal KILL nokv-serve@2

@@ -7,6 +7,7 @@ NOKV_UPGRADE_FROM=COMMIT chooses one of the older commits."
 old_commit=a86d210  # The first whose clusters can be upgraded.
 later_commit=a9b168c  # It supports cluster version 3. Its gateway reads up to format 3 of Redis data.
 last_commit=27f36559  # It supports cluster version 4. Its gateway reads up to format 4.
+release_commit=52b7054f  # Release 0.1.0. It supports cluster version 5, and has no `nokv init`.
 
 (($# > 0)) || { echo "$usage" >&2; exit 2; }
 programs=$(realpath "$1")
@@ -36,7 +37,7 @@ build() {
   }
 }
 
-for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
+for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit $release_commit}; do
   old=$root/build/$from/build/cluster/bin
   case "$from" in
     "$old_commit")
@@ -56,8 +57,12 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit}; do
       tests/integration/run backup_upgrade_test "$programs" "$old"
       tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
       ;;
+    "$release_commit")
+      build "$from" --target nokv nokv-config nokv-redis
+      tests/integration/run cluster_upgrade_test "$programs" "$old" 5 "$@"
+      ;;
     *)
-      echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit or $last_commit" >&2
+      echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit, $last_commit or $release_commit" >&2
       exit 2
       ;;
   esac

@@ -7,8 +7,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []  # Names of secrets.
 
-# After the first start, set this to the ID from `nokv status`, in quotes. Then no pod bootstraps
-# or joins another cluster.
+# The ID from `nokv status`, in quotes. Then no pod joins another cluster, and the chart has no job that
+# creates one. Set it after the first start if you deploy with `helm template`, as Argo CD does.
 expectClusterId: ""
 
 # Environment variables of all pods, as in a container: each has `name`, and `value` or `valueFrom`.

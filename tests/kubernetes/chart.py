@@ -58,3 +58,8 @@ def render(*values, helm=HELMS[0]):
     text = run(helm, "template", "nokv", CHART, f"--namespace={NAMESPACE}", *values).stdout
     return {(each["kind"], each["metadata"]["name"]): each
             for each in yaml.safe_load_all(text) if each}
+
+
+def init_jobs(objects):
+    """Returns the specifications of the jobs that create a cluster, by name."""
+    return {name: each["spec"] for (_, name), each in objects.items() if name.startswith("nokv-init-")}

@@ -180,6 +180,34 @@ class ControlPlaneTest(unittest.TestCase):
                     self.set_ready(f"nokv-{component}", {0, 1, 2})
                 self.helm(helm, "upgrade", "--set=image.tag=next")
 
+    def init_jobs(self):
+        return self.kubectl("get", "jobs", "--output=name", "--selector=app.kubernetes.io/component=init").stdout.split()
+
+    def test_the_job_that_creates_the_cluster_stays_only_until_it_has_succeeded(self):
+        helm = HELMS[0]
+        self.enter_namespace()
+        self.add_volumes(6)
+        self.helm(helm, "install")
+        first, = self.init_jobs()
+        self.helm(helm, "upgrade", "--set=image.tag=repaired")
+        second, = self.init_jobs()
+        self.assertNotEqual(first, second)
+        pod, = wait_until("its pod", lambda: [
+            each["metadata"]["name"] for each in self.pods("init") if second.split("/")[1] in each["metadata"]["name"]])
+        self.kubectl("patch", "pod", pod, "--subresource=status", '--patch={"status": {"phase": "Succeeded"}}')
+        self.kubectl("wait", second, "--for=condition=Complete", f"--timeout={PATIENCE_SECONDS}s")
+        self.helm(helm, "upgrade")
+        self.assertEqual(self.init_jobs(), [])
+
+        self.await_scheduled("store", 3)
+        run(helm, "uninstall", "nokv", f"--namespace={self.namespace}")
+        claim = "persistentvolumeclaim/data-nokv-pd-0"
+        self.kubectl("patch", claim, '--patch={"metadata": {"finalizers": null}}')
+        self.kubectl("delete", claim)
+        self.helm(helm, "install")
+        self.assertEqual(self.init_jobs(), [])
+        self.kubectl("delete", "statefulsets,persistentvolumeclaims", "--all", "--wait=false")
+
     def test_a_backup_whose_pod_never_starts_fails(self):
         self.enter_namespace()
         schedule = self.helm(HELMS[0], "template", "--set=backup.claim=absent,backup.deadlineSeconds=1",

@@ -92,7 +92,7 @@ class Pod:
         command = command or [re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], word)
                               for word in container["command"] + container.get("args", [])]
         mounts = [f"{self._volumes[each['name']]}:{each['mountPath']}:{'ro' if each.get('readOnly') else 'rw'}"
-                  for each in container["volumeMounts"]]
+                  for each in container["volumeMounts"] or []]
         context = self.spec["securityContext"]
         return subprocess.Popen(
             [*self.cluster.network.at(self.address), "unshare", "--mount", "--uts", "--pid", "--fork",

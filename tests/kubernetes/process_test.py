@@ -16,7 +16,7 @@ import urllib.request
 import redis
 import yaml
 
-from chart import ALERTS, BACKUPS, OPERATOR, PROGRAMS, SECURE, render, run, wait_until
+from chart import ALERTS, BACKUPS, OPERATOR, PROGRAMS, SECURE, init_jobs, render, run, wait_until
 from harness import cluster_history_network as namespaces
 from load import Load
 from pod_network import DOMAIN, PodNetwork
@@ -48,9 +48,19 @@ class ProcessTest(unittest.TestCase):
             self.load.check()
         print(f"{time.strftime('%X')} {text}", file=sys.stderr)
 
+    def apply(self, *values):
+        """Returns the output of the job that creates a cluster, if there is one."""
+        objects = render(f"--set=dnsCacheSeconds={STALE_SECONDS + UNKNOWN_SECONDS}", *self.values, *values)
+        self.cluster.apply(objects)
+        return "".join(map(self.cluster.run_job, init_jobs(objects).values()))
+
+    def install(self, *values):
+        self.values += values
+        self.assertIn("created cluster", self.apply())
+
     def upgrade(self, *values):
         self.values += values
-        self.cluster.apply(render(f"--set=dnsCacheSeconds={STALE_SECONDS + UNKNOWN_SECONDS}", *self.values))
+        self.assertEqual(self.apply("--is-upgrade"), "")
 
     def nokv(self, *words, pod="nokv-pd-0", check=True):
         return self.cluster.pods[pod].exec("nokv", *words, "--timeout=30s", *self.sign_in,
@@ -195,9 +205,36 @@ class ProcessTest(unittest.TestCase):
         self.toolbox().exec("nokv", "backup", "restore", "--backups=/backups/followed", "--at=latest",
                             "--to=/staging/rescued", "--staging=/staging/changes")
 
+    def test_only_the_first_start_creates_a_cluster(self):
+        self.cluster = Cluster(self.network, self.folder, has_zones=False)
+        self.install("--set=store.replicas=1,gateway.replicas=0")
+        self.await_three_voters()
+        self.nokv("kv", "put", "kept", "yes")
+        cluster_id = self.json("pd-member", "list")["cluster_id"]
+
+        def check_data():
+            wait_until("the key", lambda: self.nokv("kv", "get", "kept", pod="nokv-pd-1", check=False).stdout == "yes\n")
+
+        self.step("restart all pods")
+        self.cluster.end()
+        self.upgrade()
+        check_data()
+        for is_installed_again in (False, True):
+            self.step("start without the volume of pd-0")
+            self.cluster.end()
+            self.cluster.delete_claim("data-nokv-pd-0")
+            if is_installed_again:  # Without `lookup`, the chart has its job.
+                self.assertIn(f"cluster {cluster_id} exists", self.apply())
+            else:
+                self.upgrade()
+            check_data()
+            pod = self.cluster.pods["nokv-pd-0"]
+            wait_until("the empty member is refused", lambda of=pod: "pd-member remove" in of.log())
+        self.finish()
+
     def test_plain_text(self):
         self.cluster = Cluster(self.network, self.folder, has_zones=True)
-        self.upgrade(*BACKUPS)
+        self.install(*BACKUPS)
         self.start_load()
         self.check_containers()
         self.nokv("store", "safe-to-stop", str(self.store_of("nokv-store-2")["id"]), "--wait=1m")
@@ -236,7 +273,7 @@ class ProcessTest(unittest.TestCase):
         self.sign_in = ["--user=admin", "--password-file=-"]
         self.redis_options = {"username": "admin", "password": self.password,
                               "ssl_ca_certs": f"{self.folder}/certs/ca.pem"}
-        self.upgrade(*SECURE, *BACKUPS, *OPERATOR, *values)
+        self.install(*SECURE, *BACKUPS, *OPERATOR, *values)
         self.cluster.await_ready()  # With --wait, Helm runs the hook only then.
         self.assertIn("authentication is enabled", self.run_hook())
 

@@ -4,7 +4,7 @@ import unittest
 
 import yaml
 
-from chart import ALERTS, CHART, HELMS, OPERATOR, VARIANTS, render, run
+from chart import ALERTS, CHART, HELMS, OPERATOR, VARIANTS, init_jobs, render, run
 
 MISTAKES = [
     ("stores.replicas=4", "stores"),
@@ -130,9 +130,16 @@ class ValuesTest(unittest.TestCase):
             "selector": objects["Service", "nokv-gateway"]["spec"]["selector"],
             "ports": [{"name": "sentinel", "port": 26379, "targetPort": "sentinel"}]})
 
+    def test_only_an_install_creates_a_cluster(self):
+        first, = init_jobs(render())
+        changed, = init_jobs(render("--set=image.tag=next"))
+        self.assertNotEqual(first, changed)  # Kubernetes refuses a change of a job's pod.
+        self.assertFalse(init_jobs(render("--is-upgrade")))
+        self.assertFalse(init_jobs(render("--set=expectClusterId=abc")))
+
     def test_each_job_has_a_deadline(self):
         jobs = [spec for kind, _, spec in workloads(render(*VARIANTS["everything"])) if "Job" in kind]
-        self.assertEqual(sorted(job["activeDeadlineSeconds"] for job in jobs), [3600, 72000])
+        self.assertEqual(sorted(job["activeDeadlineSeconds"] for job in jobs), [3600, 72000, 86400])
 
     def test_prometheus_learns_whether_backups_are_scheduled(self):
         for claim in ("", "backups"):

@@ -85,7 +85,8 @@ void JudgePd(const Plan& plan, const ClusterFacts& facts, Lines& lines) {
     lines.push_back(
         {"PD", kPdNotServing,
          fmt::format("PD runs, but does not serve: {}", StdView(facts.pd_status.message())),
-         "start a majority of its members; `nokv pd-member list` shows them"});
+         first == nullptr ? "run `nokv init` if the cluster is new; if not, mount PD's volume"
+                          : "start a majority of its members; `nokv pd-member list` shows them"});
   }
 }
 

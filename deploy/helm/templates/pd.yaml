@@ -17,7 +17,7 @@ spec:
             - --workdir=/var/lib/nokv/pd
             - --addr=0.0.0.0:2379
             - --advertise-addr=$(POD_NAME).{{ include "nokv.peers" . }}:2379
-            {{- /* The first member bootstraps a cluster only if all others answer that they have none. */}}
+            {{- /* `nokv init` succeeds only if all members of the list answer that they have no cluster. */}}
             - --join={{ include "nokv.pds" . }}
             - --metrics-addr=0.0.0.0:9100
             {{- with .Values.expectClusterId }}

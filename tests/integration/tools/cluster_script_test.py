@@ -193,6 +193,21 @@ class Scripts(Case):
         self.assertEqual(sorted(os.listdir(self.data("run"))),
                          ["logs", "pd", "store-1", "store-2", "store-3"])
 
+    def test_a_start_without_the_directory_of_pd_creates_no_cluster(self):
+        cluster = LocalCluster(self)
+        self.assertIn("created cluster", cluster.text())
+        self.assertEqual(cluster.stop(), OK)
+        shutil.rmtree(self.data("run/pd"))
+        again = Daemon("script", [
+            os.path.join(SCRIPTS, "run_local_cluster.sh"), "--config", self.config, "--bin", PROGRAMS,
+            "--workdir", self.data("run"), "--no-redis", "--metrics-port", "0"], self.data("again.log"))
+        self.addCleanup(again.kill)
+        again.start()
+        wait_until("the script says why it waits", lambda: "belongs to no cluster yet" in again.end_of_log(),
+                   watched=[again])
+        self.assertEqual(again.stop(), OK)
+        self.assertNotIn("created cluster", again.end_of_log())
+
     def test_the_script_prints_where_the_page_is(self):
         port = free_port(11)
         cluster = LocalCluster(self, "--metrics-port", str(port))

@@ -117,6 +117,7 @@ class Case(cluster_operator.OperatorCase):
     def setUp(self):
         self.scratch = self.enter(redis_server.scratch())
         self.cluster = self.enter(processes.Cluster(OLD, self.scratch, borders=("m",)))
+        self.cluster.pd.setup = None  # Neither the old programs nor the upgrade need `nokv init`.
         self.cluster.start(version=OLD_VERSION if OLD_VERSION > 1 else 0)  # Version 1 has no metric.
 
     def restart(self, daemon, programs):
