@@ -172,6 +172,7 @@ absl::Status CheckUnmarked(ObjectStore& base, ObjectStore* encrypted) {
   return base.List({}, [&](const ObjectInfo& object) -> absl::StatusOr<bool> {
     if (!absl::ascii_isdigit(static_cast<unsigned char>(object.name[0]))) return true;
     const absl::StatusOr<std::string> bytes = base.Get(object.name, kSealedBytesMax);
+    if (absl::IsUnavailable(bytes.status())) return bytes.status();
     const bool is_sealed = bytes.ok() && bytes->starts_with(kSealMagic);
     if (encrypted == nullptr && is_sealed) return MissingKeyError(base);
     if (encrypted == nullptr) return false;

@@ -147,13 +147,14 @@ absl::StatusOr<S3Reply> S3Connection::Send(const S3Request& request, const S3Set
   curl_easy_getinfo(curl_, CURLINFO_RESPONSE_CODE, &status);
   curl_easy_reset(curl_);  // Keeps the connection.
 
-  if (status == 200 && transfer.reply.body.size() > request.reply_bytes_max) {
+  transfer.reply.status = static_cast<int>(status);
+  transfer.reply.answers_write = std::string_view(request.method) != "GET";
+  if (transfer.reply.body.size() > request.reply_bytes_max && IsSuccess(transfer.reply)) {
     return DataLossError("was changed: it has more than {} bytes", request.reply_bytes_max);
   }
   const char* const cause = error[0] != '\0' ? error.data() : curl_easy_strerror(result);
   switch (result) {
     case CURLE_OK:
-      transfer.reply.status = static_cast<int>(status);
       return std::move(transfer.reply);
     case CURLE_ABORTED_BY_CALLBACK:
       return absl::DeadlineExceededError("no answer for " +

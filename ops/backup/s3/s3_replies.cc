@@ -94,8 +94,20 @@ absl::StatusOr<ListingPage> ParseListingPage(const S3Reply& reply) {
   return page;
 }
 
+bool IsSuccess(const S3Reply& reply) {
+  if (reply.status != 200 && reply.status != 204) return false;
+  // The server may send spaces to keep the connection open, and a byte order mark.
+  const size_t start = reply.body.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
+  if (start == std::string::npos) return true;
+  if (reply.answers_write) return false;      // A write that succeeds has nothing to say.
+  if (reply.body[start] != '<') return true;  // No object of a backup begins like XML.
+  pugi::xml_document document;
+  document.load_buffer(reply.body.data(), reply.body.size());
+  return document.child("Error").empty();
+}
+
 absl::Status StatusOfReply(const S3Reply& reply, const S3Settings& settings) {
-  if (reply.status == 200 || reply.status == 204) return absl::OkStatus();
+  if (IsSuccess(reply)) return absl::OkStatus();
   pugi::xml_document document;
   document.load_buffer(reply.body.data(), reply.body.size());
   const pugi::xml_node error = document.child("Error");
@@ -107,7 +119,8 @@ absl::Status StatusOfReply(const S3Reply& reply, const S3Settings& settings) {
 
   if (reply.status == 404 && code == "NoSuchKey") return NotFoundError("no such object");
   if (reply.status == 412) return AlreadyExistsError("exists already");
-  if ((reply.status >= 500 && reply.status != 501) || reply.status == 408 || reply.status == 429 ||
+  if (reply.status / 100 == 2 || (reply.status >= 500 && reply.status != 501) ||
+      reply.status == 408 || reply.status == 429 ||
       IsOneOf(code, {"RequestTimeout", "BadDigest", "IncompleteBody", "OperationAborted",
                      "ConditionalRequestConflict"})) {
     return UnavailableError("{}", said);

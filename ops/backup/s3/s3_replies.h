@@ -19,6 +19,7 @@ struct S3Reply {
   std::string body = {};
   std::string bucket_region = {};  // From the header x-amz-bucket-region.
   absl::Time date = {};            // The server's time.
+  bool answers_write = false;      // The request was a PUT or a DELETE.
 };
 
 struct ListingPage {
@@ -28,6 +29,9 @@ struct ListingPage {
 };
 
 absl::StatusOr<ListingPage> ParseListingPage(const S3Reply& reply);
+
+// S3 can send an error with status 200, so this also looks at the body.
+bool IsSuccess(const S3Reply& reply);
 
 // Unavailable if another attempt may work. NotFound only for an absent object, AlreadyExists for a
 // failed condition, and PermissionDenied for the credentials. The message contains no secret.

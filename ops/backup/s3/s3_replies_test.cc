@@ -37,6 +37,19 @@ TEST_CASE("only an absent object is NotFound, and errors name their cause", "[s3
   check(403, "RequestTimeTooSkewed", "clock");
   check(409, "ConditionalRequestConflict", "UNAVAILABLE");
   check(503, "SlowDown", "UNAVAILABLE");
+  check(200, "InternalError", "UNAVAILABLE: HTTP 200 InternalError");
+  check(200, "NoSuchKey", "UNAVAILABLE");
+}
+
+TEST_CASE("status 200 is no success if the body says otherwise", "[s3]") {
+  for (const char* body : {" \n<?xml version=\"1.0\"?>\n<Error><Code>x</Code></Error>",
+                           "\xEF\xBB\xBF<Error/>", "<Error><Code>Inter"}) {
+    CHECK_FALSE(IsSuccess({.status = 200, .body = body}));
+  }
+  CHECK(IsSuccess({.status = 200, .body = "NoKVpart<Error/>"}));
+  CHECK(IsSuccess({.status = 200, .body = "<ListBucketResult/>"}));
+  CHECK(IsSuccess({.status = 200, .body = " \n", .answers_write = true}));
+  CHECK_FALSE(IsSuccess({.status = 200, .body = "<html>Sign in</html>", .answers_write = true}));
 }
 
 }  // namespace
