@@ -109,7 +109,7 @@ void FuzzBackupFile(uint8_t choice, std::string_view input) {
     case 0:
       FuzzClusterList(input);
       FuzzEmbeddedList(input);
-      return CheckPartFile(input, {}).IgnoreError();
+      return DecodePartFile(input, {}).IgnoreError();
     case 1:
       return FuzzClusterList(FrameFile(ArchiveFileKind::kList, input));
     case 2: {

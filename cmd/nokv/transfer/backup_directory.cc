@@ -18,8 +18,6 @@ namespace {
 constexpr int kVerifyThreads = 4;
 constexpr std::string_view kWrongPathHint =
     "check the path of --backups, and that its disk is mounted";
-constexpr std::string_view kDamagedObjectHint =
-    "; delete a damaged part from the bucket, or later backups may reuse it";
 
 template <typename Info>
 nlohmann::ordered_json CommonBackupJson(const Info& info) {
@@ -162,8 +160,7 @@ absl::Status WithBackupHint(const absl::Status& status, const BackupFlags& flags
       }
       return WithHint(status, "`nokv backup list --backups DIR` shows the backups of a directory");
     case absl::StatusCode::kDataLoss:
-      return WithHint(status, fmt::format("restore another backup of {}{}", flags.backups,
-                                          flags.names_bucket() ? kDamagedObjectHint : ""));
+      return WithHint(status, "restore another backup of " + flags.backups);
     case absl::StatusCode::kUnimplemented:
       return WithHint(status, "use the version of `nokv` that wrote the backup, or a newer one");
     case absl::StatusCode::kFailedPrecondition:

@@ -293,7 +293,7 @@ absl::StatusOr<ArchiveInfo> Archive::Write(RowSource& source, const NewBackup& b
   if (writer.repaired_files() > 0) {
     progress.Say(
         fmt::format("damaged parts of earlier backups were written again: {}; check the "
-                    "disk, and run `nokv backup verify`",
+                    "storage, and run `nokv backup verify`",
                     writer.repaired_files()));
   }
 
@@ -416,7 +416,7 @@ absl::Status Archive::RemoveUnused(HashSet& pages, HashSet& used, Progress& prog
   progress.BeginStep("removing unused parts", 0);
   RETURN_IF_ERROR(parts_.RemoveUnfinished());
   std::vector<ContentHash> unused;
-  RETURN_IF_ERROR(parts_.List([&](const ContentHash& name, uint64_t) {
+  RETURN_IF_ERROR(parts_.List([&](const ContentHash& name) {
     if (!used.Contains(name)) unused.push_back(name);
     return unused.size() < kRemovalsMax && progress.Advance(0).ok();
   }));

@@ -90,8 +90,9 @@ class Archive {
   // Reads these backups, and shared files only once. DataLoss names a missing or damaged file.
   absl::Status Verify(std::span<const uint32_t> ids, Executor& executor, Progress& progress) const;
 
-  // The backup is durable when this returns OK. In a directory, it replaces damaged parts that it
-  // reuses. The parts of a failed call stay for the next one, unless the disk is full.
+  // The backup is durable when this returns OK. It reads each part that it
+  // reuses, and replaces a damaged one. The parts of a failed call stay for the next one, unless
+  // the disk is full.
   absl::StatusOr<ArchiveInfo> Add(RowSource& source, const NewBackup& backup, Executor& executor,
                                   Progress& progress);
 

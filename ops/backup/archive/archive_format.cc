@@ -124,10 +124,6 @@ absl::StatusOr<std::string> EncodePartFile(const ContentHash& hash, std::string_
   return FrameFile(ArchiveFileKind::kPart, body);
 }
 
-absl::Status CheckPartFile(std::string_view file, const ContentHash& hash) {
-  return CompressedIn(file, hash).status();
-}
-
 absl::StatusOr<std::string> DecodePartFile(std::string_view file, const PartRef& ref) {
   ASSIGN_OR_RETURN(const std::string_view compressed, CompressedIn(file, ref.hash));
   if (ref.content_bytes > kContentBytesMax ||

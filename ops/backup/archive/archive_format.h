@@ -84,9 +84,6 @@ absl::StatusOr<ArchiveList> DecodeList(std::string_view file);
 
 absl::StatusOr<std::string> EncodePartFile(const ContentHash& hash, std::string_view content);
 
-// Checks the frame and the name, which is much faster than DecodePartFile().
-absl::Status CheckPartFile(std::string_view file, const ContentHash& hash);
-
 // Returns the content of a part or a page.
 absl::StatusOr<std::string> DecodePartFile(std::string_view file, const PartRef& ref);
 

@@ -58,7 +58,7 @@ TEST_CASE("each changed bit and each truncation is found", "[archive]") {
   const bool is_list = GENERATE(false, true);
   const std::string file = FromHex(is_list ? kGoldenList : kGoldenPart);
   const auto check = [&](std::string_view bytes) {
-    return is_list ? DecodeList(bytes).status() : CheckPartFile(bytes, GoldenRef().hash);
+    return is_list ? DecodeList(bytes).status() : DecodePartFile(bytes, GoldenRef()).status();
   };
   for (size_t i = 0; i < file.size(); ++i) {
     CHECK_THAT(check(file.substr(0, i)).ToString(), Catch::Contains("is truncated"));
@@ -80,7 +80,8 @@ TEST_CASE("each changed bit and each truncation is found", "[archive]") {
 TEST_CASE("wrong content with a right checksum is refused", "[archive]") {
   const std::string other = EncodePartFile(GoldenRef().hash, "twelve bytes").value();
   CHECK(absl::IsDataLoss(DecodePartFile(other, GoldenRef()).status()));
-  CHECK(absl::IsDataLoss(CheckPartFile(FromHex(kGoldenPart), HashOfContent(""))));
+  CHECK(absl::IsDataLoss(
+      DecodePartFile(FromHex(kGoldenPart), {"a", HashOfContent(""), 12}).status()));
 
   const std::string twice = FromHex(kGoldenContent) + FromHex(kGoldenContent);
   CHECK(absl::IsDataLoss(DecodeRows(twice, [](const Row&) { return true; }).status()));

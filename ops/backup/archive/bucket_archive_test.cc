@@ -188,6 +188,20 @@ TEST_CASE("a truncated list is not taken for a tombstone", "[archive][bucket]") 
   CHECK(absl::IsDataLoss(archive.List().value().at(0).status));
 }
 
+TEST_CASE("a backup replaces each damaged object that it would reuse", "[archive][bucket]") {
+  const bool has_right_checksum = GENERATE(false, true);
+  BucketWithBackup test;
+  for (auto& [name, object] : test.content.objects) {
+    if (!name.starts_with("parts/")) continue;
+    std::string& file = object.bytes;
+    ++file[file.size() - 8];
+    if (has_right_checksum)
+      file = FrameFile(ArchiveFileKind::kPart, file.substr(16, file.size() - 20));
+  }
+  REQUIRE_OK(test.Add(test.Connect()));
+  CHECK(test.WholeBackups().size() == 2);
+}
+
 TEST_CASE("short scans in turn download each file once", "[archive][bucket]") {
   BucketWithBackup test(2000);
   const auto bucket = test.Connect();

@@ -85,7 +85,7 @@ absl::Status PartFiles::List(NameVisitor visit) const {
   return store_->List({.folder = "parts"}, [&](const ObjectInfo& object) -> absl::StatusOr<bool> {
     const auto name = ParsePartName(object.name.substr(object.name.rfind('/') + 1));
     if (!name.has_value() || ObjectOf(*name) != object.name) return true;
-    return visit(*name, object.size_bytes);
+    return visit(*name);
   });
 }
 
@@ -98,8 +98,8 @@ absl::Status PartFiles::RemoveUnfinished() const {
 
 absl::Status PartWriter::Begin() {
   if (!parts_.is_in_bucket()) return parts_.RemoveUnfinished();
-  return parts_.List([&](const ContentHash& name, uint64_t size_bytes) {
-    if (size_bytes > 0) sizes_in_bucket_[Shortened(name)] = size_bytes;
+  return parts_.List([&](const ContentHash& name) {
+    names_in_bucket_.Insert(name);
     return true;
   });
 }
@@ -112,16 +112,13 @@ ContentHash PartWriter::HashFor(std::string_view content) const {
   return hash;
 }
 
-absl::StatusOr<uint64_t> PartWriter::FindStored(const ContentHash& name,
-                                                const ContentHash& hash) const {
-  if (parts_.is_in_bucket()) {
-    const auto found = sizes_in_bucket_.find(Shortened(name));
-    if (found == sizes_in_bucket_.end()) return NotFoundError("no such part");
-    return found->second;
-  }
+absl::StatusOr<uint64_t> PartWriter::CheckStored(const ContentHash& name,
+                                                 const PartRef& ref) const {
+  if (parts_.is_in_bucket() && !names_in_bucket_.Contains(name))
+    return NotFoundError("no such part");
   ASSIGN_OR_RETURN(const std::string file,
                    parts_.store().Get(PartFiles::ObjectOf(name), kPartFileBytesMax));
-  RETURN_IF_ERROR(InFile(parts_.PathOf(hash), CheckPartFile(file, hash)));
+  RETURN_IF_ERROR(InFile(parts_.PathOf(ref.hash), DecodePartFile(file, ref).status()));
   return file.size();
 }
 
@@ -134,7 +131,8 @@ absl::Status PartWriter::Store(const ContentHash& hash, std::string_view content
   }
   uses_folder_[static_cast<unsigned char>(name[0])] = true;
   ++files_;
-  const absl::StatusOr<uint64_t> found = FindStored(name, hash);
+  const absl::StatusOr<uint64_t> found =
+      CheckStored(name, {.hash = hash, .content_bytes = content.size()});
   if (found.ok()) stored_bytes_ += *found;
   if (found.ok() || absl::IsUnimplemented(found.status())) return found.status();
   ASSIGN_OR_RETURN(const std::string file, EncodePartFile(hash, content));

@@ -11,7 +11,6 @@
 #include "ops/backup/archive/archive_format.h"
 #include "ops/backup/objects/object_store.h"
 
-#include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include <array>
@@ -42,8 +41,7 @@ class HashSet {
 class PartFiles {
  public:
   // Returns false or an error to end the listing.
-  using NameVisitor =
-      absl::FunctionRef<absl::StatusOr<bool>(const ContentHash& name, uint64_t size_bytes)>;
+  using NameVisitor = absl::FunctionRef<absl::StatusOr<bool>(const ContentHash& name)>;
 
   explicit PartFiles(std::shared_ptr<ObjectStore> store) : store_(std::move(store)) {}
 
@@ -83,7 +81,7 @@ class PartWriter {
 
   ContentHash HashFor(std::string_view content) const;
 
-  // Writes the file unless it exists. In a directory, it also replaces a damaged one.
+  // Writes the file, unless it exists and a restore could read it.
   absl::Status Store(const ContentHash& hash, std::string_view content);
 
   // Makes the names of all stored files durable.
@@ -98,12 +96,12 @@ class PartWriter {
   uint64_t repaired_files() const { return repaired_files_; }
 
  private:
-  // Returns the size of an existing file. Downloads nothing from a bucket.
-  absl::StatusOr<uint64_t> FindStored(const ContentHash& name, const ContentHash& hash) const;
+  // Reads an existing file as a restore does, and returns its size.
+  absl::StatusOr<uint64_t> CheckStored(const ContentHash& name, const PartRef& ref) const;
 
   const PartFiles parts_;
   const HashSet avoided_names_;
-  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sizes_in_bucket_;
+  HashSet names_in_bucket_;  // Saves a request for each new part.
   std::array<std::atomic<bool>, 256> uses_folder_ = {};
   std::atomic<uint64_t> files_ = 0;
   std::atomic<uint64_t> stored_bytes_ = 0;
