@@ -158,7 +158,8 @@ std::string ContinuousBackupsText(const StatusResponse& status, uint64_t now_ms)
   TextTable table({{"CONTINUOUS BACKUP", Align::kLeft}, {"FOLLOWER", Align::kLeft}, {"LAG"}});
   for (const pd::v1::GcHold& hold : status.continuous_backups()) {
     const pd::BackupFollower follower = pd::FollowerOfHold(hold.name());
-    table.AddRow({std::string(follower.place), std::string(follower.id.empty() ? "-" : follower.id),
+    table.AddRow({std::string(follower.place),
+                  std::string(follower.id.empty() ? "none" : follower.id),
                   AgeText(MsSince(pd::PhysicalMs(hold.start_ts()), now_ms))});
   }
   return table.ToString();

@@ -5,6 +5,7 @@
 #include "cmd/nokv/transfer/progress_line.h"
 
 #include <CLI/CLI.hpp>
+#include <absl/strings/numbers.h>
 
 #include <memory>
 #include <string>
@@ -58,16 +59,37 @@ void AddClusterInstead(CLI::App& command, BackupFlags& flags, CLI::Option* direc
   directory->excludes("--pd-addr")->excludes("--config");
 }
 
-void AddKeepFlag(CLI::App& command, BackupFlags& flags) {
+// Takes days too. Returns zero for a text that is no time.
+absl::Duration ParseKeptTime(const std::string& text) {
+  absl::Duration time;
+  if (uint32_t days = 0; text.ends_with('d')) {
+    if (absl::SimpleAtoi(text.substr(0, text.size() - 1), &days)) time = days * absl::Hours(24);
+  } else if (!absl::ParseDuration(text, &time)) {
+    return absl::ZeroDuration();
+  }
+  return time;
+}
+
+void AddKeepFlags(CLI::App& command, BackupFlags& flags, const std::string& keep_text) {
   const auto check_keep = [](const std::string& text) {
     const std::string error = CheckWhole(text);
     const bool is_zero = error.empty() && text.find_first_not_of('0') == std::string::npos;
     return is_zero ? std::string("keep at least 1 backup, or leave out this flag to keep all")
                    : error;
   };
-  command.add_option("--keep", flags.keep, "Afterwards, delete all but the newest N backups")
-      ->check(check_keep)
-      ->type_name("N");
+  command.add_option("--keep", flags.retention.count, keep_text)->check(check_keep)->type_name("N");
+  command
+      .add_option_function<std::string>(
+          "--keep-for",
+          [&flags](const std::string& text) { flags.retention.time = ParseKeptTime(text); },
+          "Keep what restores this much of the past, such as 36h or 7d, and delete older backups "
+          "unless --keep keeps them")
+      ->check([](const std::string& text) {
+        return ParseKeptTime(text) > absl::ZeroDuration()
+                   ? ""
+                   : "write a number above 0 with a unit, such as 90m, 36h or 7d";
+      })
+      ->type_name("DURATION");
 }
 
 CLI::Option* AddAtFlag(CLI::App& command, BackupFlags& flags, const std::string& purpose) {
@@ -89,7 +111,8 @@ void AddBackupFollow(CLI::App& backup, Action& chosen, const std::shared_ptr<Bac
   command.add_option("--full-every", flags->full_every, "Make a full backup after this time")
       ->capture_default_str()
       ->type_name("TIME");
-  AddKeepFlag(command, *flags);
+  AddKeepFlags(command, *flags,
+               "Keep N full backups that are --full-every apart, and all between them");
   command
       .add_option("--hold", flags->hold,
                   "How long the cluster keeps old versions while this backup lags: 1s to 24h")
@@ -97,6 +120,11 @@ void AddBackupFollow(CLI::App& backup, Action& chosen, const std::shared_ptr<Bac
       ->type_name("TIME");
   command.add_flag("--forget", flags->forgets,
                    "Only tell the cluster that this continuous backup has ended for good");
+  command
+      .add_option("--follower", flags->follower,
+                  "The follower to forget, as `nokv status` names it")
+      ->needs("--forget")
+      ->type_name("ID");
   AddRateFlag(command, flags->bytes_per_second);
 }
 
@@ -112,10 +140,11 @@ void AddBackupCreate(CLI::App& backup, Action& chosen, const std::shared_ptr<Bac
       command, *flags,
       command.add_option("--workdir", flags->workdir, "Directory of an embedded database")
           ->type_name("DIR"));
-  AddKeepFlag(command, *flags);
+  AddKeepFlags(command, *flags, "Afterwards, delete all but the newest N backups");
   AddAtFlag(command, *flags, "Save a past moment of a cluster")
       ->excludes("--workdir")
-      ->excludes("--keep");
+      ->excludes("--keep")
+      ->excludes("--keep-for");
   AddRateFlag(command, flags->bytes_per_second);
 }
 

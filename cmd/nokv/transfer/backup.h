@@ -6,6 +6,7 @@
 #include "cmd/nokv/command.h"
 #include "engine/backup.h"
 #include "ops/backup/archive/archive.h"
+#include "ops/backup/changes/retention.h"
 #include "ops/backup/cluster/cluster_snapshot.h"
 #include "ops/backup/embedded/new_directory.h"
 #include "ops/backup/embedded/stored_backup.h"
@@ -31,8 +32,9 @@ struct BackupFlags : CommonFlags {
   std::string prefix;
   std::string full_every = "24h";
   std::string hold = "1h";
-  uint32_t id = 0;    // 0 if none was given.
-  uint32_t keep = 0;  // 0 keeps all.
+  std::string follower;
+  uint32_t id = 0;  // 0 if none was given.
+  backup::Retention retention;
   uint64_t bytes_per_second = 0;
   bool starts_over = false;
   bool skips_damaged = false;

@@ -7,13 +7,14 @@
 #include "engine/base/clock.h"
 #include "lib/auth/users/user_store.h"
 #include "ops/backup/archive/file_rows.h"
+#include "ops/backup/changes/timeline.h"
 #include "ops/backup/embedded/database_files.h"
 #include "ops/backup/embedded/stored_backup.h"
 #include "ops/text/text.h"
+#include "pd/timestamp.h"
 
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
 #include <array>
 #include <climits>
 #include <cstdlib>
@@ -68,12 +69,6 @@ CreatedBackup DescribeCreated(const BackupFlags& flags, const Info& info) {
   return created;
 }
 
-// Returns the IDs that --keep deletes. The oldest of `ids` comes first.
-std::vector<uint32_t> AllButKept(const BackupFlags& flags, std::vector<uint32_t> ids) {
-  ids.resize(flags.keep == 0 || ids.size() < flags.keep ? 0 : ids.size() - flags.keep);
-  return ids;
-}
-
 // A restore that is running now must not make a nightly backup fail.
 absl::Status UnlessInUse(const absl::Status& status, backup::Progress& progress) {
   if (!absl::IsFailedPrecondition(status)) return status;
@@ -84,41 +79,56 @@ absl::Status UnlessInUse(const absl::Status& status, backup::Progress& progress)
 // Leaves the backups of other databases than that of backup `newest`.
 absl::Status DeleteOldEmbedded(const BackupFlags& flags, uint32_t newest,
                                backup::Progress& progress, std::vector<uint32_t>* deleted) {
-  if (flags.keep == 0) return absl::OkStatus();
+  if (flags.retention.keeps_all()) return absl::OkStatus();
   const auto database_of = [&](uint32_t id) {
     return backup::DatabaseOfBackup(vfs::PosixFileSystem(), flags.backups, id);
   };
   ASSIGN_OR_RETURN(const uint64_t own, database_of(newest));
   ASSIGN_OR_RETURN(const std::vector<BackupInfo> infos, ListBackups(flags.backups));
-  std::vector<uint32_t> ids;
+  std::vector<backup::DatedBackup> backups;
   for (const BackupInfo& info : infos) {
     const absl::StatusOr<uint64_t> database = database_of(info.id);
     if (!database.ok()) {
       progress.Say(backup::UnreadableBackupText(info.id, database.status()));
-    } else if (*database == own) {
-      ids.push_back(info.id);
+    } else if (*database == own && info.id <= newest) {
+      backups.push_back({.id = info.id, .time_ms = info.created_ms});
     }
   }
-  for (const uint32_t id : AllButKept(flags, std::move(ids))) {
+  for (const uint32_t id : backup::ExpiredBackups(backups, flags.retention)) {
     RETURN_IF_ERROR(DeleteBackup(flags.backups, id));
     deleted->push_back(id);
   }
   return absl::OkStatus();
 }
 
+// Leaves the backups of other clusters and databases, and those that have finished after `newest`.
+absl::StatusOr<std::vector<uint32_t>> ExpiredInArchive(const backup::Archive& archive,
+                                                       const backup::ArchiveInfo& newest,
+                                                       const backup::Retention& retention) {
+  if (retention.keeps_all()) return std::vector<uint32_t>();
+  ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
+  std::vector<backup::DatedBackup> backups;
+  // Only a follower knows its period. A job beside it counts no backup that a gap has caused.
+  const bool has_period = retention.period != absl::ZeroDuration();
+  const auto add = [&](const backup::ArchiveInfo& info) {
+    backups.push_back(
+        {.id = info.id,
+         .time_ms = info.timestamp != 0 ? pd::PhysicalMs(info.timestamp) : info.created_ms,
+         .is_planned = has_period || !timeline.BeginsChain(info.id)});
+  };
+  for (const backup::ArchiveInfo& info : timeline.backups()) {
+    if (info.status.ok() && info.cluster_id == newest.cluster_id && info.id < newest.id) add(info);
+  }
+  add(newest);  // It is last, even if a clock was wrong.
+  return backup::ExpiredBackups(backups, retention);
+}
+
 // Also removes the parts that only interrupted backups have needed.
 absl::Status DeleteOldOfCluster(const BackupFlags& flags, backup::Archive& archive,
-                                uint64_t cluster_id, backup::Progress& progress,
+                                const backup::ArchiveInfo& newest, backup::Progress& progress,
                                 std::vector<uint32_t>* deleted) {
-  ASSIGN_OR_RETURN(std::vector<backup::ArchiveInfo> infos, archive.List());
-  // After --at, a higher ID has older data. The new backup stays last, even if a clock was wrong.
-  std::stable_sort(infos.begin(), infos.end() - (infos.empty() ? 0 : 1),
-                   [](const auto& a, const auto& b) { return a.timestamp < b.timestamp; });
-  std::vector<uint32_t> ids;
-  for (const backup::ArchiveInfo& info : infos) {
-    if (info.status.ok() && info.cluster_id == cluster_id) ids.push_back(info.id);
-  }
-  ids = AllButKept(flags, std::move(ids));
+  ASSIGN_OR_RETURN(const std::vector<uint32_t> ids,
+                   ExpiredInArchive(archive, newest, flags.retention));
   const absl::Status status = archive.Delete(ids, progress);
   if (status.ok()) {
     *deleted = ids;
@@ -133,13 +143,15 @@ std::string ResolvedDirectory(const std::string& path) {
   return ::realpath(path.c_str(), resolved.data()) ? std::string(resolved.data()) + "/" : "";
 }
 
-void WarnOfMistakes(const BackupFlags& flags, DB& db, backup::Progress& progress) {
-  if (BelongsToCluster(db)) {
-    progress.Say(fmt::format(
-        "WARNING: {} is only one part of a cluster, and this backup can't restore the cluster; "
-        "back up the running cluster with --pd-addr instead of --workdir",
-        flags.workdir));
-  }
+absl::Status CheckIsEmbedded(const BackupFlags& flags, DB& db) {
+  if (!BelongsToCluster(db)) return absl::OkStatus();
+  return WithHint(
+      FailedPreconditionError(
+          "{} is only one part of a cluster, and its backup could not restore it", flags.workdir),
+      "back up the running cluster with --pd-addr instead of --workdir");
+}
+
+void WarnOfSharedDirectory(const BackupFlags& flags, backup::Progress& progress) {
   const std::string outer = ResolvedDirectory(flags.workdir);
   if (outer.empty() || !ResolvedDirectory(flags.backups).starts_with(outer)) return;
   progress.Say(fmt::format(
@@ -153,6 +165,7 @@ absl::StatusOr<CreatedBackup> ArchiveDatabase(const BackupFlags& flags,
   vfs::FileSystem& disk = vfs::PosixFileSystemWithoutPolling();
   ASSIGN_OR_RETURN(CopySource source,
                    CopySource::Open(flags.workdir, disk, progress, CopySource::Access::kReadOnly));
+  RETURN_IF_ERROR(CheckIsEmbedded(flags, source.db()));
   const auto files = backup::FilesOfDatabase(source.db(), disk, source.directory());
   RETURN_IF_ERROR(source.Explain(files.status()));
   const backup::NewBackup wanted{.created_ms = SystemClock().WallMillis(),
@@ -164,10 +177,10 @@ absl::StatusOr<CreatedBackup> ArchiveDatabase(const BackupFlags& flags,
   const auto info = archive.Add(*files->rows, wanted, *NewBackupThreads(flags), progress);
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
-  WarnOfMistakes(flags, source.db(), progress);
+  WarnOfSharedDirectory(flags, progress);
   CreatedBackup created = DescribeCreated(flags, AsEmbedded(*info));
-  created.cleanup = UnlessInUse(
-      DeleteOldOfCluster(flags, archive, info->cluster_id, progress, &created.deleted), progress);
+  created.cleanup =
+      UnlessInUse(DeleteOldOfCluster(flags, archive, *info, progress, &created.deleted), progress);
   return created;
 }
 
@@ -187,13 +200,14 @@ absl::StatusOr<CreatedBackup> BackUpEmbedded(const BackupFlags& flags) {
   if (flags.needs_archive()) return ArchiveDatabase(flags, *progress);
   CountedFiles files(vfs::PosixFileSystem(), *progress);
   ASSIGN_OR_RETURN(CopySource source, CopySource::Open(flags.workdir, files, *progress));
+  RETURN_IF_ERROR(CheckIsEmbedded(flags, source.db()));
   progress->BeginStep("backing up the database", source.db().GetStats().disk_bytes);
   files.StartCounting();
   const absl::StatusOr<BackupInfo> info = AddDatabase(source.db(), flags);
   files.StopCounting();
   RETURN_IF_ERROR(WithBackupHint(source.Explain(info.status()), flags));
   source.NoteBackup(info->created_ms);
-  WarnOfMistakes(flags, source.db(), *progress);
+  WarnOfSharedDirectory(flags, *progress);
   CreatedBackup created = DescribeCreated(flags, *info);
   created.cleanup =
       UnlessInUse(DeleteOldEmbedded(flags, info->id, *progress, &created.deleted), *progress);
@@ -239,7 +253,7 @@ absl::StatusOr<CreatedBackup> BackUpCluster(const BackupFlags& flags) {
   RETURN_IF_ERROR(WithClusterSnapshot(flags, *progress, add));
   CreatedBackup created = DescribeCreated(flags, info);
   created.cleanup = UnlessInUse(
-      DeleteOldOfCluster(flags, *archive, info.cluster_id, *progress, &created.deleted), *progress);
+      DeleteOldOfCluster(flags, *archive, info, *progress, &created.deleted), *progress);
   return created;
 }
 
@@ -255,7 +269,7 @@ absl::Status RunBackupCreate(const BackupFlags& flags) {
   ASSIGN_OR_RETURN(CreatedBackup created,
                    flags.names_cluster() ? BackUpCluster(flags) : BackUpEmbedded(flags));
   if (flags.json) {
-    if (flags.keep != 0) created.json["deleted"] = created.deleted;
+    if (!flags.retention.keeps_all()) created.json["deleted"] = created.deleted;
     PrintLine(JsonText(created.json));
   } else {
     PrintLine(created.text);

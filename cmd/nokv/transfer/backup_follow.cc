@@ -7,6 +7,8 @@
 #include "ops/backup/cluster/cluster_feed.h"
 #include "ops/backup/cluster/cluster_users.h"
 #include "ops/backup/rows/background_job.h"
+#include "ops/health/findings.h"
+#include "ops/text/text.h"
 #include "pd/follow_hold.h"
 #include "pd/timestamp.h"
 
@@ -14,6 +16,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <set>
 #include <sys/stat.h>
 
 namespace nokv::cli {
@@ -26,30 +29,37 @@ constexpr absl::Duration kFollowRetryTime = absl::Seconds(1);
 constexpr int kScrubsPerFullBackup = 4;
 constexpr int kScrubThreads = 4;  // Few, so that new segments get most of the network.
 
-struct SegmentScrub {
+struct Scrub {
   absl::Duration due = {};  // By PD's clock.
-  uint64_t damaged_ts = 0;  // Full backups up to here need a damaged segment to reach the present.
+  uint64_t damaged_ts = 0;  // Full backups up to here need a damaged file to reach the present.
+  bool knows_base = false;  // This run has made or read a full backup.
 };
 
-// Reads the segments after the full backup at `base_ts`. Returns false if they couldn't be read.
-bool ScrubSegments(const backup::Timeline& timeline, uint64_t base_ts, backup::Progress& progress,
-                   SegmentScrub& scrub) {
-  const absl::Status status = timeline.VerifyAfter(timeline.index().chains.back(), base_ts,
-                                                   *NewThreadPool(kScrubThreads), progress);
+// Reads the segments after the full backup `base`, and once also the backup if it is from an
+// earlier run. Returns false if they couldn't be read.
+bool ScrubFrom(const backup::ArchiveInfo& base, const backup::Archive& archive,
+               const backup::Timeline& timeline, backup::Progress& progress, Scrub& scrub) {
+  const std::unique_ptr<Executor> threads = NewThreadPool(kScrubThreads);
+  absl::Status status =
+      timeline.VerifyAfter(timeline.index().chains.back(), base.timestamp, *threads, progress);
+  if (status.ok() && !scrub.knows_base) {
+    status = archive.Verify({&base.id, 1}, *threads, progress);
+    scrub.knows_base = status.ok();
+  }
   if (status.ok() || absl::IsCancelled(status)) return status.ok();
   const bool is_damaged = absl::IsDataLoss(status);
-  if (is_damaged) scrub.damaged_ts = base_ts;
+  if (is_damaged) scrub.damaged_ts = base.timestamp;
   progress.Say(fmt::format(
       "WARNING: {}: {}",
-      is_damaged ? "a new full backup is needed" : "the check of the changes is repeated later",
+      is_damaged ? "a new full backup is needed" : "the check of the backup is repeated later",
       StdView(status.message())));
   return is_damaged;
 }
 
 // Makes a full backup if one is due. Returns the time until the next look.
-absl::StatusOr<absl::Duration> BackUpIfDue(const BackupFlags& flags, absl::Duration period,
+absl::StatusOr<absl::Duration> BackUpIfDue(BackupFlags flags, absl::Duration period,
                                            const backup::ClusterCalls& calls,
-                                           backup::SegmentWriter& writer, SegmentScrub& scrub) {
+                                           backup::SegmentWriter& writer, Scrub& scrub) {
   ASSIGN_OR_RETURN(const backup::Archive archive, OpenArchive(flags, backup::Archive::Use::kList));
   ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive));
   if (timeline.index().chains.empty()) return backup::SegmentWriter::kIdlePeriod;
@@ -61,13 +71,17 @@ absl::StatusOr<absl::Duration> BackUpIfDue(const BackupFlags& flags, absl::Durat
     const absl::Duration now = absl::Milliseconds(now_ts.millis());
     const uint64_t base_ts = bases.back().timestamp;
     const absl::Duration left = absl::Milliseconds(pd::PhysicalMs(base_ts)) + period - now;
-    if (now >= scrub.due && ScrubSegments(timeline, base_ts, calls.progress(), scrub)) {
+    if (now >= scrub.due && ScrubFrom(bases.back(), archive, timeline, calls.progress(), scrub)) {
       scrub.due = now + std::max(period / kScrubsPerFullBackup, kChainCheckPeriod);
     }
     if (base_ts <= scrub.damaged_ts) return absl::ZeroDuration();
     if (left > absl::ZeroDuration()) return std::min(left, kChainCheckPeriod);
   }
+  flags.retention.period = period;
+  // After a gap or damage, the new backup comes before its time. So it replaces no other.
+  if (bases.empty() && flags.retention.count != 0) ++flags.retention.count;
   RETURN_IF_ERROR(RunBackupCreate(flags));
+  scrub.knows_base = true;
   std::fflush(stdout);
   return absl::ZeroDuration();
 }
@@ -77,7 +91,7 @@ absl::Status KeepFullBackups(const BackupFlags& flags, absl::Duration period,
                              const backup::ClusterCalls& calls, backup::SegmentWriter& writer) {
   absl::Duration pause = absl::InfiniteDuration();
   absl::Duration retry_time = kFollowRetryTime;
-  SegmentScrub scrub;
+  Scrub scrub;
   for (uint64_t chain = 0;;) {
     const backup::Stopwatch waiting(calls.access().clock);
     do {
@@ -114,33 +128,71 @@ absl::Status StoreChanges(backup::SegmentWriter& writer, backup::Progress& progr
   return writer.Flush();
 }
 
+// Returns the followers that --forget means. `expected` are those with a place of this name.
+absl::StatusOr<std::set<std::string>> FollowersToForget(const BackupFlags& flags,
+                                                        const std::set<std::string>& expected) {
+  if (!flags.follower.empty()) {
+    const std::string id = flags.follower == "none" ? "" : flags.follower;
+    if (expected.contains(id)) return std::set<std::string>{id};
+    return WithHint(NotFoundError("the cluster expects no follower {} at {}",
+                                  Escape(flags.follower), BackupsPath(flags)),
+                    "`nokv status` names the followers and their places");
+  }
+  // The place may be gone, or on another machine.
+  if (const auto store = OpenBackupStore(flags, backup::Archive::Use::kList); store.ok()) {
+    absl::StatusOr<std::set<std::string>> noted = backup::FollowersOf(**store);
+    if (noted.ok() && !noted->empty()) return noted;
+  }
+  if (expected.size() <= 1) return expected;
+  return WithHint(FailedPreconditionError("{} followers have a place with the name {}",
+                                          expected.size(), BackupsPath(flags)),
+                  "choose one with --follower; `nokv status` names them");
+}
+
+absl::Status ForgetFollower(const BackupFlags& flags, const backup::ClusterCalls& calls) {
+  const std::string place = BackupsPath(flags);
+  const auto get_status = [&] {
+    return calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest());
+  };
+  ASSIGN_OR_RETURN(const pd::v1::StatusResponse before, get_status());
+  std::set<std::string> expected;
+  for (const pd::v1::GcHold& hold : health::ContinuousBackupsOf(before)) {
+    const std::string_view id = pd::FollowerOfHold(hold.name()).id;
+    if (hold.name() == backup::FollowHoldName(place, id)) expected.emplace(id);
+  }
+  ASSIGN_OR_RETURN(const std::set<std::string> ids, FollowersToForget(flags, expected));
+  for (const std::string& id : ids) {
+    RETURN_IF_ERROR(backup::ReleaseFollowHold(calls, backup::FollowHoldName(place, id)));
+  }
+  ASSIGN_OR_RETURN(const pd::v1::StatusResponse after, get_status());
+  for (const pd::v1::GcHold& hold : health::ContinuousBackupsOf(after)) {
+    const pd::BackupFollower other = pd::FollowerOfHold(hold.name());
+    calls.progress().Say(fmt::format("the continuous backup to {} is still expected{}{}",
+                                     other.place, other.id.empty() ? "" : " from follower ",
+                                     other.id));
+  }
+  PrintLine(flags.json ? JsonText({{"forgotten", place}})
+                       : "the cluster no longer expects this continuous backup to " + place);
+  return absl::OkStatus();
+}
+
 absl::Status FollowCluster(const BackupFlags& flags, absl::Duration period, absl::Duration hold,
                            const backup::ClusterCalls& calls) {
   ASSIGN_OR_RETURN(const uint64_t cluster_id, calls.GetClusterId());
   RETURN_IF_ERROR(backup::CheckIsAdministrator(calls, "a backup"));
-  const std::string place = BackupsPath(flags);
-  backup::ClusterFeed feed(calls, place, hold);
-  if (flags.forgets) {
-    RETURN_IF_ERROR(feed.Hold(0));
-    ASSIGN_OR_RETURN(const auto status,
-                     calls.Call(&pd::PdClient::GetStatus, pd::v1::StatusRequest()));
-    if (status.has_continuous_backup()) {
-      calls.progress().Say(
-          fmt::format("the continuous backup to {} is still expected",
-                      pd::FollowerOfHold(status.continuous_backup().name()).place));
-    }
-    PrintLine(flags.json ? JsonText({{"forgotten", place}})
-                         : "the cluster expects no continuous backup to " + place);
-    return absl::OkStatus();
-  }
+  if (flags.forgets) return ForgetFollower(flags, calls);
   ::umask(::umask(S_IRWXO) | S_IRWXO);  // The segments have the hashes of passwords.
   const absl::Status suits = OpenArchive(flags, backup::Archive::Use::kList).status();
   if (!absl::IsNotFound(suits)) RETURN_IF_ERROR(suits);
   ASSIGN_OR_RETURN(const auto store, OpenBackupStore(flags, backup::Archive::Use::kAdd));
+  const std::string place = BackupsPath(flags);
+  backup::FollowerHold own_hold(calls, *store, place, hold);
+  backup::ClusterFeed feed(calls, own_hold);
   backup::SegmentWriter writer(*store, feed, calls.access().clock, calls.progress());
   RETURN_IF_ERROR(writer.Open(cluster_id));
-  calls.progress().Say(
-      fmt::format("storing the changes of cluster {:016x} in {}", cluster_id, place));
+  RETURN_IF_ERROR(own_hold.Open());
+  calls.progress().Say(fmt::format("storing the changes of cluster {:016x} in {}, as follower {}",
+                                   cluster_id, place, own_hold.id()));
 
   const std::unique_ptr<Executor> thread = NewThreadPool(1);
   backup::BackgroundJob full_backups(*thread);

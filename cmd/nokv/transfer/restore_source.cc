@@ -25,7 +25,7 @@ absl::Status RestoreSource::Plan() {
     const uint64_t now_ms = SystemClock().WallMillis();
     ASSIGN_OR_RETURN(const backup::Timeline timeline, backup::Timeline::Read(archive_));
     ASSIGN_OR_RETURN(const uint64_t at_ts, *flags_.at == "latest"
-                                               ? timeline.Latest()
+                                               ? timeline.Latest(flags_.id)
                                                : backup::ParseTime(*flags_.at, now_ms));
     ASSIGN_OR_RETURN(plan_, timeline.Plan(at_ts, flags_.id));
   }

@@ -1,6 +1,6 @@
 # Continuous backups. The fuzzer builds only the first library, which needs no engine.
 nokv_library(backup_segments
-  SOURCES segment.cc segment_files.cc segment_writer.cc timeline.cc times.cc
+  SOURCES retention.cc segment.cc segment_files.cc segment_writer.cc timeline.cc times.cc
   DEPS nokv::backup_archive
   PRIVATE_DEPS nokv::text absl::strings PkgConfig::ZSTD)
 
@@ -10,5 +10,5 @@ nokv_library(backup_changes
   PRIVATE_DEPS nokv::users)
 
 nokv_test(backup_changes_test
-  SOURCES changes_test.cc times_test.cc
+  SOURCES changes_test.cc retention_test.cc times_test.cc
   DEPS nokv::backup_changes nokv::users SANITIZE address)

@@ -367,6 +367,7 @@ TEST_CASE("lost history and a damaged last segment begin a new chain", "[backup]
   site.Run(5);
   site.CatchUp();
   CHECK(site.Times().Ranges().size() == 2);
+  CHECK(site.Times().BeginsChain(2));
   REQUIRE_OK(site.Restore(end_ts));
   CHECK(absl::IsNotFound(site.Restore(end_ts + 1)));
   site.RequireAllTimesFrom(second_ts);
@@ -381,14 +382,35 @@ TEST_CASE("the latest time doesn't pass over a backup that may be newer", "[back
   const NewBackup later{.cluster_id = kCluster + 1, .timestamp = end_ts + 1, .part_bytes = 256};
   REQUIRE_OK(archive_test::AddBackup(site.files, source, later).status());
   const auto advises = Catch::Contains(fmt::format("--at {}", end_ts));
-  CHECK_THAT(site.Times().Latest().status().ToString(),
-             Catch::Contains("another cluster") && advises);
+  CHECK_THAT(site.Times().Latest().status().ToString(), Catch::Contains("2 clusters"));
+  CHECK(site.Times().Latest(1).value() == end_ts);
+  CHECK(site.Times().Latest(2).value() == end_ts + 1);
+  REQUIRE_OK(site.Restore(end_ts));
   REQUIRE_OK(site.Times().Verify(site.executor, site.progress));
 
   REQUIRE_OK(site.store->Put("000002.cluster", "x"));
   CHECK_THAT(site.Times().Latest().status().ToString(),
              Catch::Contains("backup 2 can't be read") && advises);
   REQUIRE_OK(site.Restore(end_ts));
+}
+
+TEST_CASE("no time chooses between two clusters", "[backup]") {
+  Site site(1);
+  site.Run(5);
+  site.CatchUp();
+  const uint64_t end_ts = site.cluster.now_ts;
+  MapRows source;
+  const NewBackup lost{.cluster_id = kCluster + 1, .timestamp = 1, .part_bytes = 256};
+  REQUIRE_OK(archive_test::AddBackup(site.files, source, lost).status());
+  const auto names_own = Catch::Contains("1 for cluster 0000000000000007");
+  const auto names_lost = Catch::Contains("2 for cluster 0000000000000008");
+  CHECK_THAT(site.Times().Plan(end_ts).status().ToString(), names_own && names_lost);
+  CHECK(site.Times().Plan(end_ts, 1).value().backup_id == 1);
+  CHECK_THAT(site.Times().Latest().status().ToString(), names_own && names_lost);
+
+  REQUIRE_OK(SegmentFiles(*site.store).DeleteBefore(UINT64_MAX, site.executor, site.progress));
+  CHECK_THAT(site.Times().Latest().status().ToString(), names_own && names_lost);
+  CHECK(site.Times().Latest(2).value() == 1);
 }
 
 TEST_CASE("retention keeps the chains of the remaining backups, also if it is killed", "[backup]") {

@@ -4,6 +4,7 @@
 #include "pd/timestamp.h"
 
 #include <algorithm>
+#include <map>
 
 namespace nokv::backup {
 
@@ -30,6 +31,13 @@ std::vector<ArchiveInfo> Timeline::BasesOf(const Chain& chain) const {
   return bases;
 }
 
+bool Timeline::BeginsChain(uint32_t backup_id) const {
+  return std::any_of(index_.chains.begin(), index_.chains.end(), [&](const Chain& chain) {
+    const std::vector<ArchiveInfo> bases = BasesOf(chain);
+    return !bases.empty() && bases.front().id == backup_id;
+  });
+}
+
 std::vector<TimeRange> Timeline::Ranges() const {
   std::vector<TimeRange> ranges;
   for (const Chain& chain : index_.chains) {
@@ -40,7 +48,25 @@ std::vector<TimeRange> Timeline::Ranges() const {
   return ranges;
 }
 
-absl::StatusOr<uint64_t> Timeline::Latest() const {
+absl::Status Timeline::CheckIsOneCluster(uint64_t at_ts) const {
+  std::map<uint64_t, const ArchiveInfo*> newest;
+  for (const ArchiveInfo& backup : backups_) {
+    if (backup.status.ok() && backup.timestamp <= at_ts) newest[backup.cluster_id] = &backup;
+  }
+  if (newest.size() < 2) return absl::OkStatus();
+  std::string choices;
+  for (const auto& [cluster_id, backup] : newest) {
+    choices +=
+        fmt::format("{} {} for cluster {:016x} ({} keys at {})", choices.empty() ? ":" : ", or",
+                    backup->id, cluster_id, backup->rows, TimeText(backup->timestamp));
+  }
+  return FailedPreconditionError(
+      "--at can't choose between the backups of {} clusters\nadd the ID of a backup{}",
+      newest.size(), choices);
+}
+
+absl::StatusOr<uint64_t> Timeline::Latest(uint32_t backup_id) const {
+  if (backup_id == 0) RETURN_IF_ERROR(CheckIsOneCluster(UINT64_MAX));
   SegmentHeader last;
   if (index_.last != 0) {
     const absl::StatusOr<Segment> segment = files_.Read(index_.last);
@@ -51,23 +77,23 @@ absl::StatusOr<uint64_t> Timeline::Latest() const {
     RETURN_IF_ERROR(segment.status());
     last = segment->header;
   }
-  uint64_t latest_ts = last.complete_ts;
+  uint64_t cluster_id = last.cluster_id;
+  for (const ArchiveInfo& backup : backups_) {
+    const bool is_chosen = backup_id == 0 || backup.id == backup_id;
+    if (is_chosen && backup.status.ok()) cluster_id = backup.cluster_id;
+  }
+  // Without an ID, even the changes of another cluster count: Plan() then refuses their time.
+  uint64_t latest_ts = backup_id == 0 || cluster_id == last.cluster_id ? last.complete_ts : 0;
+  for (const ArchiveInfo& backup : backups_) {
+    if (backup.cluster_id == cluster_id) latest_ts = std::max(latest_ts, backup.timestamp);
+  }
   for (const ArchiveInfo& backup : backups_) {
     if (last.number == 0) RETURN_IF_ERROR(backup.status);
-    if (last.number == 0 || backup.cluster_id == last.cluster_id) {
-      latest_ts = std::max(latest_ts, backup.timestamp);
-    }
-  }
-  // Full backups may have gone on long after the follower's end, also from a restored cluster.
-  for (const ArchiveInfo& backup : backups_) {
-    if (backup.status.ok() && backup.timestamp <= latest_ts) continue;
+    if (backup.status.ok()) continue;
     return FailedPreconditionError(
-        "the latest state is unclear, because backup {} {}\n"
-        "restore a backup by its ID, or cluster {:016x} as of {} with --at {}",
-        backup.id,
-        backup.status.ok() ? "is newer than the changes, but of another cluster"
-                           : fmt::format("can't be read: {}", StdView(backup.status.message())),
-        last.cluster_id, TimeText(latest_ts), latest_ts);
+        "the latest state is unclear, because backup {} can't be read: {}\n"
+        "restore a backup by its ID, or the state of {} with --at {}",
+        backup.id, StdView(backup.status.message()), TimeText(latest_ts), latest_ts);
   }
   return latest_ts;
 }
@@ -80,6 +106,7 @@ absl::Status Timeline::CheckGapBefore(const Chain& chain) const {
 }
 
 absl::StatusOr<RestorePlan> Timeline::Plan(uint64_t at_ts, uint32_t backup_id) const {
+  if (backup_id == 0) RETURN_IF_ERROR(CheckIsOneCluster(at_ts));
   const auto chain = std::find_if(index_.chains.begin(), index_.chains.end(),
                                   [&](const Chain& c) { return c.complete_ts >= at_ts; });
   const bool has_chain = chain != index_.chains.end();

@@ -33,14 +33,22 @@ class Timeline {
 
   const SegmentIndex& index() const { return index_; }
 
+  const std::vector<ArchiveInfo>& backups() const { return backups_; }
+
   // Returns the backups that the chain continues or will continue, oldest first.
   std::vector<ArchiveInfo> BasesOf(const Chain& chain) const;
 
+  // True for the full backup that a follower has made at its start or after a gap.
+  bool BeginsChain(uint32_t backup_id) const;
+
   std::vector<TimeRange> Ranges() const;
+
+  // A `backup_id` other than 0 also chooses the cluster in the next two. Without it, they return
+  // FailedPrecondition if several clusters have a backup from that time or before.
 
   // Returns the newest stored time, even if a gap lies before it. So a restore of the latest state
   // can't silently get an older one.
-  absl::StatusOr<uint64_t> Latest() const;
+  absl::StatusOr<uint64_t> Latest(uint32_t backup_id = 0) const;
 
   // Begins with the newest backup that fits if `backup_id` is 0. NotFound names the ranges.
   absl::StatusOr<RestorePlan> Plan(uint64_t at_ts, uint32_t backup_id = 0) const;
@@ -58,6 +66,8 @@ class Timeline {
 
  private:
   explicit Timeline(ObjectStore& store) : files_(store) {}
+
+  absl::Status CheckIsOneCluster(uint64_t at_ts) const;
 
   // DataLoss if a segment is lost between a backup and this chain.
   absl::Status CheckGapBefore(const Chain& chain) const;

@@ -2,7 +2,7 @@
 nokv_library(backup_cluster
   SOURCES batch_writer.cc cluster_calls.cc cluster_restore.cc cluster_snapshot.cc cluster_users.cc
     page_scan.cc region_plan.cc restore_fence.cc restore_regions.cc restore_state.cc row_copy.cc
-    cluster_feed.cc snapshot_hold.cc
+    cluster_feed.cc follower_hold.cc snapshot_hold.cc
   DEPS nokv::backup_rows nokv::backup_segments nokv::client nokv::users
   PRIVATE_DEPS nokv::gateway_keys)
 

@@ -2,7 +2,6 @@
 
 #include "ops/backup/cluster/cluster_users.h"
 #include "ops/backup/cluster/page_scan.h"
-#include "pd/follow_hold.h"
 #include "percolator/client/cause.h"
 
 #include <vector>
@@ -15,19 +14,8 @@ constexpr size_t kSmallBatchBytes = 64 << 10;
 constexpr absl::Duration kGatherTime = absl::Milliseconds(100);
 
 constexpr absl::Duration kUsersPollPeriod = absl::Seconds(1);
-constexpr size_t kPlaceBytesMax = 100;  // The name of a hold has at most 128 bytes.
 
 }  // namespace
-
-ClusterFeed::ClusterFeed(const ClusterCalls& calls, std::string_view place, absl::Duration history)
-    : calls_(calls), since_users_(calls.access().clock) {
-  while (place.ends_with('/')) place.remove_suffix(1);
-  std::string name;
-  for (const char c : place.substr(0, kPlaceBytesMax)) name += c >= ' ' && c <= '~' ? c : '?';
-  if (name != place) name += "..." + HashText(HashOfContent(place)).substr(0, 8);
-  hold_.set_name(std::string(pd::kFollowHoldPrefix) + name);
-  hold_.set_ttl_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(history)));
-}
 
 absl::StatusOr<client::WatchBatch> ClusterFeed::NextBatch(const FeedPosition& from) {
   const ClusterAccess& access = calls_.access();
@@ -89,11 +77,6 @@ absl::Status ClusterFeed::PollUsers(ChangeVisitor visit) {
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, calls_.GetTimestamp());
   users_version_ = response.version();
   return visit({.commit_ts = now.bits(), .row = {users::kRowsStart, value}});
-}
-
-absl::Status ClusterFeed::Hold(uint64_t ts) {
-  hold_.set_start_ts(ts);
-  return calls_.Call(&pd::PdClient::HoldGc, hold_, kBriefTroubleTimeMax).status();
 }
 
 }  // namespace nokv::backup

@@ -5,30 +5,29 @@
 
 #include "ops/backup/changes/segment_writer.h"
 #include "ops/backup/cluster/cluster_calls.h"
+#include "ops/backup/cluster/follower_hold.h"
 #include "percolator/client/watch/watch.h"
 
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
 
 namespace nokv::backup {
 
 class ClusterFeed final : public ChangeFeed {
  public:
-  // `place` names the hold. It keeps at most `history` of old versions.
-  ClusterFeed(const ClusterCalls& calls, std::string_view place, absl::Duration history);
+  ClusterFeed(const ClusterCalls& calls, FollowerHold& hold)
+      : calls_(calls), hold_(hold), since_users_(calls.access().clock) {}
 
   absl::StatusOr<FeedPosition> Next(const FeedPosition& from, ChangeVisitor visit) override;
 
-  absl::Status Hold(uint64_t ts) override;  // 0 releases the hold.
+  absl::Status Hold(uint64_t ts) override { return hold_.Advance(ts); }
 
  private:
   absl::StatusOr<client::WatchBatch> NextBatch(const FeedPosition& from);
   absl::Status PollUsers(ChangeVisitor visit);
 
   const ClusterCalls calls_;
-  pd::v1::HoldGcRequest hold_;
+  FollowerHold& hold_;
   std::optional<client::Watcher> watcher_;
   std::optional<uint64_t> users_version_;
   Stopwatch since_users_;
