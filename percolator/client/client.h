@@ -3,8 +3,8 @@
 //
 // Every operation returns immediately. It calls `done` once, on an executor, never inside the call.
 // A write ends in one of three ways: with an outcome, with a status which says that nothing was
-// written, or undetermined. Undetermined means that an attempt got no reply before the timeout
-// (README.md, "Outcomes").
+// written, or undetermined. Undetermined means that an attempt got no reply before the timeout.
+// A read that begins afterwards shows the final outcome (README.md, "Outcomes").
 //
 // Thread-safety: safe. The destructor drops operations in flight. After the destructor, no object
 // in `Dependencies` is called. But a callback that began earlier on another thread may still be
@@ -180,6 +180,7 @@ struct WriteRequest {
   mvcc::Timestamp id = {};
   // Without `id`: a blind write that meets the turn of a transaction conflicts instead of waiting.
   bool will_take_turn = false;
+  uint64_t deadline_ms = 0;  // As in CommitRequest.
 };
 
 // Puts and deletes without a snapshot. They are written if all checks hold at the commit timestamp.
@@ -213,6 +214,7 @@ struct AddRequest {
   absl::Duration timeout = kDefaultTimeout;
   mvcc::Timestamp id = {};      // As in WriteRequest.
   bool will_take_turn = false;  // As in WriteRequest, but the addition fails with Aborted.
+  uint64_t deadline_ms = 0;     // As in CommitRequest.
 };
 
 struct Sum {
@@ -302,7 +304,7 @@ struct RangeLeader {
 };
 
 // Whether `status` means that an attempt to write got no reply in time. The attempt may have
-// succeeded, or may still succeed.
+// succeeded. A read that begins afterwards shows whether it has, and the answer never changes.
 inline bool IsUndetermined(const absl::Status& status) {
   return status.code() == absl::StatusCode::kUnknown;
 }

@@ -132,12 +132,17 @@ struct CommitRequest {
 
   // If not 0, a commit that may have locks at its `timeout` is answered with Unknown, and goes on
   // for this time. Then it is rolled back. So it leaves no locks, and others can still repeat it.
+  // Until then, a read doesn't show the final outcome.
   absl::Duration finish_timeout = absl::ZeroDuration();
   // The client keeps this object while it has the mutations, which may be after the answer.
   std::shared_ptr<void> memory = {};
 
   // Only for a node that commits for a user: `Context.author` of kv.proto.
   uint64_t author = 0;
+  // Only for a node that commits for a caller with a deadline of its own, in Unix milliseconds by
+  // PD's clock. After it the write fails (Cause::kRolledBack). Unknown is then reported at once, so
+  // that caller must wait for its deadline before it reads.
+  uint64_t deadline_ms = 0;
 
   std::optional<FrozenReads> frozen_reads = {};  // Describes `read_keys` and `read_ranges`.
 };

@@ -188,20 +188,22 @@ class ClusterLimits(_message.Message):
     def __init__(self, key_bytes_max: _Optional[int] = ..., value_bytes_max: _Optional[int] = ..., commit_mutations_max: _Optional[int] = ..., commit_bytes_max: _Optional[int] = ..., commit_reads_max: _Optional[int] = ..., batch_keys_max: _Optional[int] = ..., batch_bytes_max: _Optional[int] = ..., turn_keys_max: _Optional[int] = ..., keep_alive_interval_ms: _Optional[int] = ..., snapshot_ttl_ms_max: _Optional[int] = ...) -> None: ...
 
 class CommitRequest(_message.Message):
-    __slots__ = ["mutations", "new_snapshot", "reads", "start_ts", "turn", "will_take_turn"]
+    __slots__ = ["deadline_ms", "mutations", "new_snapshot", "reads", "start_ts", "turn", "will_take_turn"]
+    DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
     MUTATIONS_FIELD_NUMBER: _ClassVar[int]
     NEW_SNAPSHOT_FIELD_NUMBER: _ClassVar[int]
     READS_FIELD_NUMBER: _ClassVar[int]
     START_TS_FIELD_NUMBER: _ClassVar[int]
     TURN_FIELD_NUMBER: _ClassVar[int]
     WILL_TAKE_TURN_FIELD_NUMBER: _ClassVar[int]
+    deadline_ms: int
     mutations: _containers.RepeatedCompositeFieldContainer[Mutation]
     new_snapshot: bool
     reads: Reads
     start_ts: int
     turn: Turn
     will_take_turn: bool
-    def __init__(self, start_ts: _Optional[int] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., reads: _Optional[_Union[Reads, _Mapping]] = ..., turn: _Optional[_Union[Turn, _Mapping]] = ..., new_snapshot: bool = ..., will_take_turn: bool = ...) -> None: ...
+    def __init__(self, start_ts: _Optional[int] = ..., mutations: _Optional[_Iterable[_Union[Mutation, _Mapping]]] = ..., reads: _Optional[_Union[Reads, _Mapping]] = ..., turn: _Optional[_Union[Turn, _Mapping]] = ..., new_snapshot: bool = ..., will_take_turn: bool = ..., deadline_ms: _Optional[int] = ...) -> None: ...
 
 class CommitResponse(_message.Message):
     __slots__ = ["commit_ts"]
@@ -546,20 +548,22 @@ class WatchResponse(_message.Message):
     def __init__(self, transactions: _Optional[_Iterable[_Union[CommittedChanges, _Mapping]]] = ..., resolved_ts: _Optional[int] = ..., resolved_ms: _Optional[int] = ..., history_id: _Optional[str] = ...) -> None: ...
 
 class WriteRequest(_message.Message):
-    __slots__ = ["add", "id", "key", "put", "remove", "ttl_ms"]
+    __slots__ = ["add", "deadline_ms", "id", "key", "put", "remove", "ttl_ms"]
     ADD_FIELD_NUMBER: _ClassVar[int]
+    DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
     REMOVE_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     add: int
+    deadline_ms: int
     id: int
     key: bytes
     put: bytes
     remove: bool
     ttl_ms: int
-    def __init__(self, key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., remove: bool = ..., add: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., id: _Optional[int] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., remove: bool = ..., add: _Optional[int] = ..., ttl_ms: _Optional[int] = ..., id: _Optional[int] = ..., deadline_ms: _Optional[int] = ...) -> None: ...
 
 class WriteResponse(_message.Message):
     __slots__ = ["commit_ts", "sum"]

@@ -231,6 +231,7 @@ void HideRegionError(const Caller& caller, errors::v1::RegionError& error) {
     case RegionError::kClusterVersionTooLow:
     case RegionError::kKeyTooHot:
     case RegionError::kBeingRestored:
+    case RegionError::kDeadlinePassed:
     case RegionError::REASON_NOT_SET:
       return;
   }

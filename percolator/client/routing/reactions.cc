@@ -120,6 +120,9 @@ Reaction ReactTo(const RegionError& error, const Target& target, RegionCache& ca
       // Only the restoring program gets `is_other_restore`. The store may not know of it yet.
       if (error.being_restored().is_other_restore()) return {.wait = Wait::kStale};
       return {.failure = BeingRestoredError()};
+    case RegionError::kDeadlinePassed:
+      return {.failure = WithCause(Cause::kRolledBack,
+                                   FailedPreconditionError("the write's deadline has passed"))};
     case RegionError::REASON_NOT_SET:
       break;
   }
