@@ -24,7 +24,8 @@ enum class Fault : uint8_t {
   kClusterIdToldBeforeSaved,  // The cluster ID is returned before it is durable.
 
   // Faults of a group. The group's simulation must detect these.
-  kDeposedLeaderAnswers,  // A leader answers without a lease or a read index.
+  kDeposedLeaderAnswers,  // A leader answers without a read index.
+  kLeaderTrustsLease,     // A leader answers without a read index while its lease lasts.
   kWindowNotReplicated,   // A timestamp is returned before its window is committed.
   kOldMemoryUsed,         // A member that leads again keeps the driver of its earlier term.
   kSaveFromEarlierTerm,   // The last save of an old driver gets into the log of a later term.

@@ -32,6 +32,8 @@ struct RaftOptions {
   // more than a quarter.
   bool lease_reads = false;
   uint32_t lease_ticks = 6;
+  // With `lease_reads`: keep the promises for other leaders, but never rely on a lease.
+  bool only_promises = false;
 
   // A leader applies committed entries before they are durable here, so that a slow disk doesn't
   // delay it. The caller must have written a Ready before it takes the next one, and a crash must

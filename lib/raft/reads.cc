@@ -15,7 +15,7 @@ bool Raft::IsOnlyVoter() const {
 // of the heartbeat, so it ends before that refusal does. During the lease no other leader can be
 // elected, unless this leader has started a leadership transfer.
 bool Raft::has_lease() const {
-  if (!is_leader() || !options_.lease_reads) return false;
+  if (!is_leader() || !options_.lease_reads || options_.only_promises) return false;
   if (is_lease_given_up_ && !Injected(Fault::kLeaseKeptInTransfer)) return false;
   const uint64_t promised = Reached([](const Progress& peer) { return peer.lease_tick; }, now_);
   return promised > 0 && now_ < promised + options_.lease_ticks;

@@ -70,7 +70,7 @@ void Group::Tick(const meta::v1::ProcessSecurity& security,
 void Group::Drive(absl::FunctionRef<void(Replica&)> input) {
   Work work;
   {
-    // Read the clock under the lock. Otherwise a lease could look valid after a pause.
+    // Read the clock under the lock. Otherwise the time could go back between two inputs.
     MutexLock lock(mutex_);
     replica_->SetTime(MomentOf(env_.clock));
     input(*replica_);

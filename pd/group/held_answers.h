@@ -1,7 +1,7 @@
 // Answers of a leader that may not be sent yet.
 //
 // An answer waits for two things. A majority must confirm that the member still led after the call
-// began, by a lease or a read index. And the log entry on which the answer depends must be
+// began, by a read index. And the log entry on which the answer depends must be
 // committed. The `Router` limits the number of calls, and so that of their answers.
 //
 // Thread-safety: none.

@@ -2,10 +2,12 @@
 
 #include "pd/timestamp.h"
 
+#include <algorithm>
+
 namespace nokv::pd {
 namespace {
 
-// Together with the window, this keeps timestamps less than 0.5 s ahead in a row of elections.
+// Each election in a row may move the time mark ahead by this much.
 constexpr uint64_t kGroupReserveMs = 20;
 
 std::vector<std::string> MembersWithoutTls(const LeaderState::Parts& parts) {
@@ -51,8 +53,13 @@ absl::StatusOr<std::unique_ptr<LeaderState>> LeaderState::Open(const Parts& part
                                .database_executor = env.database_executor},
                               std::move(saves), saved);
   RETURN_IF_ERROR(driver->Bootstrap(parts.options.first_regions).status());
-  return std::unique_ptr<LeaderState>(
+  // A lead beyond the window comes from a wrong clock, and waiting for that could take hours.
+  const uint64_t wait_ms =
+      std::min(driver->GetStats().timestamp_lead_ms, options.timestamps.window_ms);
+  std::unique_ptr<LeaderState> state(
       new LeaderState(parts, number, std::move(writer), std::move(driver)));
+  state->mark_reached_nanos_ = env.clock.MonotonicNanos() + wait_ms * 1'000'000;
+  return state;
 }
 
 LeaderState::LeaderState(const Parts& parts, raft::Term number, std::shared_ptr<TermWriter> writer,
@@ -72,7 +79,7 @@ LeaderState::~LeaderState() {
   service_.reset();
   if (writer_ != nullptr || !parts_.wants_group) return;
   // The group continues at the time mark. Give back the rest of the long window of a single PD, so
-  // that the time doesn't jump. After an error the higher mark stays, which is safe.
+  // that the group needn't wait. After an error the higher mark stays, which is safe.
   const absl::StatusOr<TimestampRange> last = driver_->GetTimestamps(1);
   driver_.reset();
   if (last.ok()) parts_.storage->SaveTimeMark(PhysicalMs(last->first) + 1).IgnoreError();

@@ -44,10 +44,17 @@ class LeaderState {
 
   PlacementDriver& driver() { return *driver_; }
 
-  // Answers Cancelled if the term ends before the answer may be sent.
+  // Answers Cancelled if the call should be repeated: the term has ended before the answer may be
+  // sent, or it is too early for timestamps.
   template <typename Request, typename Response>
   void Serve(void (Service::*method)(Request, Reply<Response>), Request request,
              std::type_identity_t<Reply<Response>> reply) {
+    // Timestamps continue at the time mark. If the cluster's time jumped there, keys and locks
+    // would expire early.
+    if (std::is_same_v<Request, v1::TsoRequest> &&
+        parts_.env.clock.MonotonicNanos() < mark_reached_nanos_) {
+      return reply(absl::CancelledError("its clock has not reached its last timestamps yet"));
+    }
     if (writer_ == nullptr) return ((*service_).*method)(std::move(request), std::move(reply));
     // Errors are held too. A refusal from a deposed leader could stop a store.
     auto hold = [this, reply = std::move(reply)](absl::StatusOr<Response> response) {
@@ -109,6 +116,7 @@ class LeaderState {
 
   const Parts parts_;
   std::atomic<raft::Term> number_;
+  uint64_t mark_reached_nanos_ = 0;           // Constant after Open().
   const std::shared_ptr<TermWriter> writer_;  // Null for a single PD.
   std::unique_ptr<PlacementDriver> driver_;
   std::optional<Service> service_;

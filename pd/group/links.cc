@@ -11,7 +11,7 @@ namespace nokv::pd {
 namespace {
 
 // The leader sends a heartbeat every 50 ms. If one is missing, a call finds out whether the leader
-// has died, before its lease ends.
+// has died.
 constexpr uint64_t kLeaderSilenceMs = 70;
 constexpr uint64_t kOtherSilenceMs = 250;
 constexpr uint64_t kCallAgainMs = 50;

@@ -16,9 +16,9 @@
 
 namespace nokv::pd {
 
-// A new leader continues at the time mark of the old one. So the cluster's time jumps by at most
-// this much. A single PD uses the longer window of `TimestampOptions`.
-inline constexpr uint64_t kGroupWindowMs = 400;
+// A new leader waits for the time mark of the old one, so the window is as short as an election. A
+// single PD uses the longer window of `TimestampOptions`.
+inline constexpr uint64_t kGroupWindowMs = 200;
 
 struct MemberOptions {
   PlacementOptions placement = {};

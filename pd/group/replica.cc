@@ -9,7 +9,8 @@
 namespace nokv::pd {
 namespace {
 
-// After a leader's death, nobody gets timestamps until its lease has ended. So the lease is short.
+// No leader relies on a lease, because the clock of a paused machine stands still. Leaders of
+// release 0.1 do, so members still wait for the lease before they replace a dead leader.
 // The election timeout matters only if the leader's connections stay open.
 constexpr uint32_t kHeartbeatTicks = 5;
 constexpr uint32_t kLeaseTicks = 15;
@@ -34,6 +35,7 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Create(const ReplicaOptions& o
                                        .heartbeat_ticks = kHeartbeatTicks,
                                        .lease_reads = true,
                                        .lease_ticks = kLeaseTicks,
+                                       .only_promises = !Injected(Fault::kLeaderTrustsLease),
                                        .entry_bytes_max = kEntryBytesMax,
                                        .inflight = {64, 1 << 20}},
                                       *log, log->initial_state()));
@@ -288,9 +290,7 @@ absl::StatusOr<raft::Index> Replica::Propose(raft::Term term, raft::Payload reco
 void Replica::Hold(raft::Term term, raft::Index index, Release release) {
   if (!LeadsIn(term)) return cancelled_.push_back(std::move(release));
   if (std::exchange(held_term_, term) != term) held_.TakeAll(cancelled_);
-  if (raft_->has_lease() || Injected(Fault::kDeposedLeaderAnswers)) {
-    return held_.Hold(index, std::move(release));
-  }
+  if (Injected(Fault::kDeposedLeaderAnswers)) return held_.Hold(index, std::move(release));
   const uint64_t context = held_.HoldUntilConfirmed(index, std::move(release));
   if (!raft_->ReadIndex(context).ok()) held_.TakeAll(cancelled_);
 }

@@ -323,7 +323,7 @@ TEST_CASE("a disk that fails stops timestamps and ids, and gives none twice", "[
     newest_id = *driver->AllocateIds(1);
     Greet(*driver, 1);
     machine.files.FailAll(vfs::OperationKind::kSync, absl::InternalError("EIO"));
-    machine.clock.Advance(absl::Milliseconds(2999));  // Within the saved window.
+    machine.clock.Advance(absl::Milliseconds(999));  // Within the saved window.
     newest_timestamp = driver->GetTimestamps(1)->last();
     machine.executor.RunUntilIdle();
     machine.clock.Advance(absl::Milliseconds(2));

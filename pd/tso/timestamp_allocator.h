@@ -17,8 +17,9 @@
 namespace nokv::pd {
 
 struct TimestampOptions {
-  // How far ahead of the clock the high-water mark is saved.
-  uint64_t window_ms = 3000;
+  // How far ahead of the clock the high-water mark is saved. A restart pauses timestamps for up to
+  // this time.
+  uint64_t window_ms = 1000;
 
   // While timestamps are ahead of the clock, the mark is saved only this far ahead of them. This
   // must be short: each restart continues at the mark, so repeated restarts could otherwise move

@@ -32,11 +32,11 @@ TEST_CASE("a timestamp tells the clock and counts within a millisecond", "[pd][t
 TEST_CASE("no timestamp is given before its window is saved", "[pd][tso]") {
   TimestampAllocator allocator({}, 0);
   const auto answer = allocator.Take(1, kNow);
-  REQUIRE(std::get<MarkNeeded>(*answer).high_water_ms == kNow + 3000);
+  REQUIRE(std::get<MarkNeeded>(*answer).high_water_ms == kNow + 1000);
   REQUIRE(std::holds_alternative<MarkNeeded>(*allocator.Take(1, kNow)));
-  allocator.MarkSaved(kNow + 3000);
-  REQUIRE(std::holds_alternative<TimestampRange>(*allocator.Take(1, kNow + 2999)));
-  REQUIRE(std::holds_alternative<MarkNeeded>(*allocator.Take(1, kNow + 3000)));
+  allocator.MarkSaved(kNow + 1000);
+  REQUIRE(std::holds_alternative<TimestampRange>(*allocator.Take(1, kNow + 999)));
+  REQUIRE(std::holds_alternative<MarkNeeded>(*allocator.Take(1, kNow + 1000)));
 }
 
 TEST_CASE("a full counter moves the milliseconds on", "[pd][tso]") {
@@ -85,7 +85,7 @@ TEST_CASE("a restart goes on above the saved window, whatever the clock says", "
   TimestampAllocator first({}, 0);
   const TimestampRange before = TakeOrDie(first, 1000, kNow);
   for (const uint64_t now_ms : {kNow, kNow - 5000, kNow + 1, kNow + 100'000}) {
-    TimestampAllocator second({}, kNow + 3000);
+    TimestampAllocator second({}, kNow + 1000);
     REQUIRE(TakeOrDie(second, 1, now_ms).first > before.last());
   }
 }
@@ -118,10 +118,10 @@ TEST_CASE("impossible counts and clocks are refused", "[pd][tso]") {
 TEST_CASE("the next window is wanted when half of this one is used", "[pd][tso]") {
   TimestampAllocator allocator({}, 0);
   TakeOrDie(allocator, 1, kNow);
-  REQUIRE_FALSE(allocator.WantsMark(kNow + 1499));
-  REQUIRE(allocator.WantsMark(kNow + 1500));
-  allocator.MarkSaved(allocator.NextMark(kNow + 1500));
-  REQUIRE_FALSE(allocator.WantsMark(kNow + 1500));
+  REQUIRE_FALSE(allocator.WantsMark(kNow + 499));
+  REQUIRE(allocator.WantsMark(kNow + 500));
+  allocator.MarkSaved(allocator.NextMark(kNow + 500));
+  REQUIRE_FALSE(allocator.WantsMark(kNow + 500));
 }
 
 TEST_CASE("timestamps rise under any clock, count and restart", "[pd][tso]") {

@@ -160,14 +160,15 @@ TEST_CASE("timestamps pause for less than 0.3 s when PD's leader is killed", "[s
   CHECK(pauses_ms.back() < 1'000);
 }
 
-TEST_CASE("a member that restarts gently causes hardly a pause", "[simulation][pd]") {
+TEST_CASE("a member that restarts gently pauses timestamps only for the window",
+          "[simulation][pd]") {
   Scene scene;
   scene.Form();
   scene.host(1).RestartGently(kPatience);
   while (scene.host(1).member() != nullptr || scene.Leader() == 0) {
     const uint64_t asked_ms = scene.world().NowMs();
     REQUIRE_OK(scene.Timestamp(2));
-    REQUIRE(scene.world().NowMs() - asked_ms < 100);
+    REQUIRE(scene.world().NowMs() - asked_ms < pd::kGroupWindowMs + 100);
   }
 }
 
