@@ -27,8 +27,6 @@ struct ClusterOptions {
   // a write may be unknown. Must be below 3 s, because clients then send the command again.
   absl::Duration command_timeout = absl::Milliseconds(2400);
   int conflicts_max = 100;  // Write conflicts after which a command fails.
-  // Maximum age of the PD timestamp from which an expiry is computed.
-  absl::Duration time_age_max = absl::Seconds(10);
   // Commands that share a transaction wait this long for one of them. Then they go on without it.
   absl::Duration patience = absl::Milliseconds(300);
   // If PD has not answered within `patience`, reads share no timestamp for this time.

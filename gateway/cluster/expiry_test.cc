@@ -61,6 +61,16 @@ TEST_CASE("PD's clock decides about expiry, not that of the gateway", "[cluster]
   CHECK(f({"EXISTS", "k"}) == ":0\r\n");
 }
 
+TEST_CASE("a time to live lasts in full after a pause of the gateway's machine", "[cluster]") {
+  Fixture f;
+  f({"SET", "k", "v", "EX", "1000"});
+  f.world.driver_ahead_ms += 5'000;  // The gateway's clocks stood still.
+  CHECK(f(GENERATE(Words{"SET", "l", "w", "PX", "2000"}, Words{"SETEX", "l", "2", "w"},
+                   Words{"SET", "l", "w", "NX", "PX", "2000"})) == kOk);
+  f.world.time.RunFor(absl::Milliseconds(1'900));
+  CHECK(f({"GET", "l"}) == Bulk("w"));
+}
+
 TEST_CASE("a gateway that was given no timestamp for long asks for the time of an expiry",
           "[cluster]") {
   Fixture f;

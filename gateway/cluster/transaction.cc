@@ -250,10 +250,11 @@ bool Transaction::ShouldRegroup() const {
 std::optional<uint64_t> Transaction::NowMs() const {
   if (data_.snapshot()) return data_.snapshot()->millis();
   if (data_.is_pinned()) return pinned_.now_ms();
-  // Reads only display times, so an old estimate of PD's time is good enough.
-  const bool may_write = plan_.members.front().run.may_write;
-  return context_.client.DriverMillis(may_write ? context_.options.time_age_max
-                                                : absl::InfiniteDuration());
+  // Reads only display times, so an estimate of PD's time is good enough. A write needs a
+  // timestamp: after a pause of this machine, the estimate is behind, and its key would expire
+  // early.
+  if (plan_.members.front().run.may_write) return std::nullopt;
+  return context_.client.DriverMillis(absl::InfiniteDuration());
 }
 
 backend::CommandBatch& Transaction::BatchOf(size_t command) const {

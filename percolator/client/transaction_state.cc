@@ -232,15 +232,14 @@ absl::StatusOr<uint64_t> Transaction::State::CheckWrite(std::string_view key,
   }
   ASSIGN_OR_RETURN(const uint64_t ttl_ms, TtlMillisOf(options));
   if (ttl_ms == 0) return 0;
-  std::optional<uint64_t> now_ms = client_.DriverMillis(absl::Seconds(10));
-  if (!now_ms) {
-    ASSIGN_OR_RETURN(const mvcc::Timestamp now,
-                     Call<mvcc::Timestamp>([&](Done<mvcc::Timestamp> done) {
-                       client_.GetTimestamp(TimeLeft(), std::move(done));
-                     }));
-    now_ms = now.millis();
+  // The estimate is only as good as its last timestamp, which must be one of this transaction.
+  if (start_ == mvcc::Timestamp() && !has_time_) {
+    RETURN_IF_ERROR(Call<mvcc::Timestamp>([&](Done<mvcc::Timestamp> done) {
+                      client_.GetTimestamp(TimeLeft(), std::move(done));
+                    }).status());
+    has_time_ = true;
   }
-  return *now_ms + ttl_ms;
+  return client_.DriverMillis(absl::InfiniteDuration()).value_or(0) + ttl_ms;
 }
 
 absl::StatusOr<mvcc::Timestamp> Transaction::State::Commit() {

@@ -90,6 +90,7 @@ class Transaction::State {
   ReadSet reads_;
   const std::shared_ptr<TransactionTurn> turn_ = std::make_shared<TransactionTurn>(client_);
   bool has_turn_ = false;  // It has asked for one.
+  bool has_time_ = false;  // It has got a timestamp for its expiries.
   std::set<std::string> for_update_;
 
   Mutex mutex_;

@@ -158,6 +158,27 @@ TEST_CASE("a time to live is counted by PD's clock", "[client][txn]") {
   REQUIRE(f.Get("a") == "(absent)");
 }
 
+TEST_CASE("a time to live lasts in full after a pause of the client's machine", "[client][txn]") {
+  Shop f;
+  f.Put("other", "1");
+  const mvcc::Timestamp before = f.Now();
+  f.world.driver_ahead_ms += 5'000;  // The client's clocks stood still.
+  SECTION("a write") {
+    REQUIRE(f.blocking.Write({.key = "a", .value = "1", .ttl_ms = 2'000}).ok());
+  }
+  SECTION("a commit") {
+    const Mutation put{.key = "a", .value = "1", .ttl_ms = 2'000};
+    REQUIRE(f.blocking.Commit({.start = before, .mutations = {put}}).ok());
+  }
+  SECTION("a transaction") {
+    Transaction transaction = f.Begin();
+    REQUIRE_OK(transaction.Put("a", "1", {.ttl = absl::Seconds(2)}));
+    REQUIRE(transaction.Commit().ok());
+  }
+  f.world.time.RunFor(absl::Milliseconds(1'900));
+  REQUIRE(f.Get("a") == "1");
+}
+
 TEST_CASE("a snapshot of the past can be read and not written", "[client][txn]") {
   Shop f;
   f.Put("a", "old");

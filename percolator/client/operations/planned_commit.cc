@@ -18,10 +18,14 @@ namespace {
 constexpr size_t kChecksPerRead = 1024;
 constexpr size_t kCheckedBytesPerRead = 8 << 20;  // Above the largest key and value.
 constexpr uint32_t kPlannedKeysPerPage = 4096;
-constexpr absl::Duration kExpiryClockAge = absl::Seconds(10);
 
 // A small request can delete many keys. This limit for all commits is above the largest one.
 constexpr size_t kRangeBytesOfClientMax = 128 << 20;
+
+bool HasTtl(const CommitRequest& request) {
+  return std::any_of(request.mutations.begin(), request.mutations.end(),
+                     [](const Mutation& mutation) { return mutation.ttl_ms != 0; });
+}
 
 // One commit at `request.start`. Each step goes on with the next one, or ends the commit.
 class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
@@ -110,12 +114,9 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
     ScanRanges(page->resume);
   }
 
+  // A time to live counts from a timestamp of this call, never from an estimate.
   void ReadClock() {
-    Environment& environment = core_.environment;
-    const uint64_t now_nanos = environment.now_nanos();
-    if (environment.pd_clock.IsFresh(kExpiryClockAge, now_nanos)) {
-      return Commit(environment.pd_clock.Millis(now_nanos).value_or(0));
-    }
+    if (request_.takes_snapshot || !HasTtl(request_)) return Commit(request_.start.millis());
     StartGetTimestamp(core_, TimeLeft(), Then(&PlannedCommit::TakeTime));
   }
 
@@ -233,8 +234,7 @@ class RepeatedCommit final : public Steps<RepeatedCommit, CommitOutcome> {
 
 bool NeedsPlan(const CommitRequest& request) {
   return request.takes_snapshot || !request.checks.empty() || !request.delete_ranges.empty() ||
-         std::any_of(request.mutations.begin(), request.mutations.end(),
-                     [](const Mutation& mutation) { return mutation.ttl_ms != 0; });
+         HasTtl(request);
 }
 
 void StartPlannedCommit(Core& core, CommitRequest request, Done<CommitOutcome> done) {

@@ -31,14 +31,12 @@ class PrewriteCall : public RegionCall {
   // Starts the call. If `start` is 0, gets a start timestamp first.
   void Start(mvcc::Timestamp start) {
     start_ = start;
-    if (start == mvcc::Timestamp()) {
-      may_renew_ = core_.timestamps.HasOnlyOldSpares();
-      return core_.timestamps.GetPrefetched(goal().deadline_nanos, LocateAfterTimestamp());
-    }
-    Environment& environment = core_.environment;
-    const bool lacks_time =
-        NeedsTime() && !environment.pd_clock.IsFresh(kWriteClockAge, environment.now_nanos());
-    lacks_time ? core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp()) : Locate();
+    // A time to live counts from a new timestamp. The estimate of PD's time is far behind after a
+    // pause of this machine.
+    if (NeedsTime()) return core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp());
+    if (start != mvcc::Timestamp()) return Locate();
+    may_renew_ = core_.timestamps.HasOnlyOldSpares();
+    core_.timestamps.GetPrefetched(goal().deadline_nanos, LocateAfterTimestamp());
   }
 
  protected:
@@ -111,9 +109,6 @@ class PrewriteCall : public RegionCall {
  private:
   // How long the lock lives if a store can't commit the write in one phase.
   static constexpr uint64_t kLockTtlMs = 3000;
-
-  // An expiry is computed from a timestamp of PD that is at most so old.
-  static constexpr absl::Duration kWriteClockAge = absl::Seconds(15);
 
   TimestampSource::WaiterDone LocateAfterTimestamp() {
     return [this, self = shared_from_this()](const absl::StatusOr<mvcc::Timestamp>& timestamp) {
