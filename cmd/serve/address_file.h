@@ -1,6 +1,6 @@
 // Keeps the addresses of a cluster's stores and of PD's members in a store's directory. With them a
-// restarted store finds the other stores while PD is down, and finds PD even if the member that
-// --pd-addr names is gone.
+// restarted store finds the other stores if PD fails right after the start, and finds PD even if
+// the member that --pd-addr names is gone.
 //
 // Both files are text, and can be deleted at any time. A store of a cluster that has always had a
 // single PD has no PD_MEMBERS.

@@ -192,7 +192,6 @@ void Heartbeats::ReportStore() {
 void Heartbeats::TakeStoreReply(const Told& told,
                                 const absl::StatusOr<pd::v1::StoreHeartbeatResponse>& reply) {
   is_store_call_under_way_ = false;
-  has_rival_ = reply.ok() && reply->refusal().has_already_runs();
   // The PD that answered belongs to another cluster.
   if (absl::IsFailedPrecondition(reply.status())) {
     return is_pd_address_right_ ? RaiseNotAdmitted(StdView(reply.status().message()))

@@ -103,15 +103,6 @@ class Heartbeats {
   // True if PD has accepted the store since the store was started.
   bool has_been_welcome() const { return accepted_nanos_.has_value(); }
 
-  // True if the store must not take part in Raft until PD accepts it, because another process uses
-  // its directory or a copy of it.
-  bool must_await_pd() const { return held_since_nanos_.has_value(); }
-
-  // True while PD answers that another process runs, if it has never accepted this one. The store
-  // may have gone on before the answer came. If other stores still heard it, PD would take that for
-  // the other process, and would never accept this one.
-  bool must_be_silent() const { return has_rival_ && !has_been_welcome(); }
-
   // True if PD knows that the store is about to end, and knows this lineage. Also true if PD
   // doesn't answer or doesn't accept the store, because then it is useless to wait.
   bool IsEndKnown(uint64_t lineage) const {
@@ -158,8 +149,7 @@ class Heartbeats {
   uint64_t answered_nanos_;
   uint64_t store_due_nanos_ = 0;
   std::optional<uint64_t> accepted_nanos_;    // When PD first accepted this process.
-  std::optional<uint64_t> held_since_nanos_;  // See must_await_pd().
-  bool has_rival_ = false;                    // The last call ended with `already_runs`.
+  std::optional<uint64_t> held_since_nanos_;  // Since when PD says that another process runs.
   uint64_t told_end_lineage_ = 0;             // See IsEndKnown().
   bool has_missed_driver_ = false;            // The last call failed, so PD may have restarted.
   uint64_t pd_term_ = 0;                      // Of its leader.

@@ -243,7 +243,6 @@ void Loop::LearnTime() {
 }
 
 void Loop::RunEvery100Ms() {
-  redundancy_.WatchVotes();
   AwaitPd();
   RaiseLineage();
   sizes_.Run();
@@ -265,7 +264,6 @@ void Loop::RunEverySecond() {
   if (dependencies_.disk != nullptr) shared_.disk = dependencies_.disk();
   WatchDiskPace();
   replicas_.CleanUp();
-  redundancy_.WatchVotes();
   stale_.Run();
   copy_server_.CloseUnused();
   index_bounds_.Save();

@@ -250,7 +250,6 @@ class Loop {
   bool is_asking_time_ = false;
   Ident written_ident_;       // The ident on disk. `shared_` gets its values when they are durable.
   std::optional<Home> home_;  // As on disk.
-  uint64_t pd_awaited_until_nanos_ = 0;  // 0 until the first round sets it.
   uint64_t lineage_due_nanos_ = 0;
   uint64_t writes_at_raise_ = 0;  // Number of writes when the store last raised its lineage.
   uint64_t written_lineage_ = 0;  // The lineage on disk, which may not be durable yet.

@@ -1,5 +1,4 @@
-// Decides when the store may take part in Raft: when PD accepts it. If PD has accepted it in an
-// earlier run and doesn't answer now, the store only waits a few seconds.
+// Decides when the store may take part in Raft: when PD has accepted this process.
 //
 // PD registers the identity of a new directory, and refuses every other directory with the same
 // store ID. PD also refuses an old copy of the directory, because the copy lacks votes and
@@ -22,29 +21,15 @@ Home HomeOf(const StoreOptions& options) {
 
 }  // namespace
 
-// If PD has admitted the store in an earlier run, the store may start without PD. But first it
-// waits for PD's answer for up to `pd_answer_wait`, because its directory may be an old copy. If PD
-// says that another process uses the directory, or if the directory is away from its home, the
-// store waits until PD accepts it.
+// A restarted store waits for PD without a limit, because only PD can tell an old copy of its
+// directory. Its regions lose little by that: without PD they take no writes anyway.
 void Loop::AwaitPd() {
   if (shared_.is_admitted || !shared_.ident.is_admitted) return;
-  if (pd_awaited_until_nanos_ == 0) {
-    pd_awaited_until_nanos_ =
-        shared_.now_nanos +
-        static_cast<uint64_t>(absl::ToInt64Nanoseconds(shared_.options.pd_answer_wait));
-  }
-  const bool is_away = home_.has_value() && !IsAtHome(*home_, HomeOf(shared_.options));
-  const bool has_waited =
-      !is_away && shared_.now_nanos >= pd_awaited_until_nanos_ && !heartbeats_.must_await_pd();
-  if (has_waited || Injected(Fault::kVoteWithoutAskingPd)) {
-    shared_.is_admitted = true;
-  } else {
-    heartbeats_.ReportStoreSoon();  // If the last call failed, repeat it at once.
-  }
+  shared_.is_admitted = Injected(Fault::kVoteWithoutAskingPd);
+  heartbeats_.ReportStoreSoon();  // If the last call failed, repeat it at once.
 }
 
-// Lets the store take part in Raft. Writes the admission to disk, so that the store can restart
-// without PD.
+// Lets the store take part in Raft. Records that the directory's first start is complete.
 void Loop::Admit(uint32_t cluster_version) {
   if (cluster_version > kClusterVersionMax) {
     return Fail(FailedPreconditionError(
@@ -126,7 +111,7 @@ void Loop::TakeRestore(const RestoreStage& stage, uint64_t asked_nanos) {
   });
 }
 
-// Closes or opens the store, and stores this for restarts without PD.
+// Closes or opens the store, and saves this.
 void Loop::SetRestore(const RestoreStage& named, uint64_t asked_nanos) {
   shared_.fence.Learn(named, asked_nanos);
   const RestoreStage stage = shared_.fence.stage();
@@ -187,8 +172,8 @@ bool Loop::WriteLineage(uint64_t lineage) {
   return true;
 }
 
-// Leaders also notice a copy that is too young for PD, or that has started while PD was down. The
-// other regions of the directory may lack votes and entries too, so the whole store ends.
+// Leaders also notice a copy that is too young for PD. The other regions of the directory may lack
+// votes and entries too, so the whole store ends.
 void Loop::CheckRollback() {
   if (shared_.rolled_back_region == 0) return;
   GiveUpDirectory(fmt::format(
@@ -200,7 +185,7 @@ void Loop::CheckRollback() {
 }
 
 // Called when the directory has turned out to be an old copy. Writes the refusal to the directory.
-// Otherwise the store would take part in Raft again if it was started while PD is away.
+// Otherwise a PD that can't recognise the copy would admit it at its next start.
 void Loop::GiveUpDirectory(const std::string& why) {
   WriteBatch batch;
   batch.Set(RefusalKey(), EncodeRefusal(why), families_.meta);

@@ -174,7 +174,6 @@ void Loop::Post(const Peer& peer, std::vector<raft::Message> messages) {
 }
 
 void Loop::SendAll() {
-  if (heartbeats_.must_be_silent()) return outbox_.clear();
   for (auto& [store, envelopes] : std::exchange(outbox_, {})) {
     for (transport::Envelope& envelope : envelopes) envelope.restore_id = shared_.fence.id();
     dependencies_.send(store, std::move(envelopes));

@@ -74,17 +74,46 @@ TEST_CASE("new stores refuse commands and take part as soon as PD admits them",
   cluster.MustPut("k", "v");
 }
 
-TEST_CASE("a store that was admitted starts again without PD", "[store][admission][crash]") {
+TEST_CASE("a store that starts again waits for PD, however long that takes",
+          "[store][admission][crash]") {
   TestCluster cluster;
   cluster.MustPut("k", "v");
   for (const StoreId id : {1, 2, 3}) {
     cluster.Kill(id, kPowerCut);
     cluster.node(id).is_driver_away = true;
     cluster.Open(id);
-    REQUIRE_FALSE(IsAdmitted(cluster, id));  // It waits for PD's answer.
   }
-  cluster.Pass(absl::Seconds(4));
+  cluster.Pass(absl::Seconds(30));
+  for (const StoreId id : {1, 2, 3}) REQUIRE_FALSE(IsAdmitted(cluster, id));
+  for (const StoreId id : {1, 2, 3}) cluster.pd(id).is_away = false;
+  cluster.Pass(absl::Milliseconds(300));
   for (const StoreId id : {1, 2, 3}) REQUIRE(IsAdmitted(cluster, id));
+  REQUIRE(cluster.MustGet("k") == "v");
+}
+
+TEST_CASE("an old copy elects nobody, however long PD is away", "[store][admission]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  const StoreId restored = NextOf(leader);
+  const StoreId behind = NextOf(restored);
+  const std::shared_ptr<vfs::MemFileSystem> copy(cluster.node(restored).disk->Clone());
+  cluster.Isolate(behind);
+  cluster.MustPut("k", "v");
+  cluster.Pass(absl::Seconds(12));
+  cluster.Stop(leader);
+  cluster.Stop(restored);
+  copy->KillProcess();
+  cluster.node(restored).disk = copy;
+  cluster.node(restored).is_driver_away = true;
+  cluster.Open(restored);
+  cluster.Rejoin(behind);
+  cluster.Pass(absl::Seconds(30));
+  for (const StoreId id : {restored, behind}) REQUIRE_FALSE(cluster.StatusOf(id, 1)->is_leader);
+
+  cluster.pd(restored).is_away = false;
+  cluster.Open(leader);
+  cluster.Pass(absl::Seconds(2));
+  REQUIRE_THAT(std::string(cluster.node(restored).failure.message()), Catch::Contains("old copy"));
   REQUIRE(cluster.MustGet("k") == "v");
 }
 
@@ -139,7 +168,7 @@ TEST_CASE("a leader exposes a rollback that PD can't see", "[store][admission]")
   cluster.Stop(id);
   copy->KillProcess();
   cluster.node(id).disk = copy;
-  cluster.node(id).is_driver_away = true;
+  cluster.node(id).known_directory = {};  // PD takes the copy for the latest directory.
   cluster.Open(id);
   cluster.Pass(absl::Seconds(5));
   REQUIRE_THAT(std::string(cluster.node(id).failure.message()), Catch::Contains("lacks entries"));
@@ -162,7 +191,7 @@ TEST_CASE("an old copy of a directory does not become newer by starts without PD
   for (int start = 0; start < 5; ++start) {
     cluster.Open(1);
     cluster.Pass(absl::Seconds(4));
-    REQUIRE(IsAdmitted(cluster, 1));
+    REQUIRE_FALSE(IsAdmitted(cluster, 1));
     cluster.Stop(1);
   }
   cluster.node(1).is_driver_away = false;
@@ -256,7 +285,7 @@ TEST_CASE("a copy of a running store's directory never takes part", "[store][adm
   // The store may just have been restarted, so there is no alarm yet.
   REQUIRE(cluster.node(1).alarms.empty());
   pd.is_away = true;
-  cluster.Pass(absl::Seconds(10));  // After 3 s without PD's answer, another store would start.
+  cluster.Pass(absl::Seconds(10));
   REQUIRE_FALSE(IsAdmitted(cluster, 1));
   pd.is_away = false;
   cluster.Pass(absl::Seconds(1));
@@ -271,38 +300,6 @@ TEST_CASE("a copy of a running store's directory never takes part", "[store][adm
     cluster.Pass(absl::Seconds(1));
     REQUIRE_FALSE(cluster.node(1).failure.ok());
   }
-}
-
-TEST_CASE("a store that went on without PD falls silent if PD hears of another process",
-          "[store][admission]") {
-  TestCluster cluster;
-  cluster.MustPut("k", "v");
-  for (const StoreId id : {1, 2, 3}) cluster.Stop(id);
-  for (const StoreId id : {1, 2, 3}) {
-    cluster.node(id).is_driver_away = true;
-    cluster.Open(id);
-  }
-  cluster.Pass(absl::Seconds(10));
-  const StoreId id = GENERATE(true, false) ? cluster.Leader() : NextOf(cluster.Leader());
-  cluster.pd(id).store_reply.mutable_refusal()->mutable_already_runs();
-  for (const StoreId each : {1, 2, 3}) cluster.pd(each).is_away = false;
-  cluster.Pass(absl::Seconds(4));
-  // As long as other stores hear it, PD takes it for the other process.
-  for (int second = 0; second < 10; ++second) {
-    cluster.Pass(absl::Seconds(1));
-    for (const StoreId other : {NextOf(id), NextOf(NextOf(id))}) {
-      const auto& heard = cluster.pd(other).store_heartbeats.back().heard_store_ids();
-      REQUIRE(std::find(heard.begin(), heard.end(), id) == heard.end());
-    }
-  }
-  cluster.MustPut("k", "new");
-
-  SECTION("PD accepts it") { cluster.pd(id).store_reply.clear_refusal(); }
-  SECTION("PD is away again") { cluster.pd(id).is_away = true; }
-  cluster.Pass(absl::Seconds(3));
-  cluster.Stop(NextOf(id));
-  cluster.Pass(absl::Seconds(10));
-  CHECK(cluster.MustGet("k") == "new");
 }
 
 TEST_CASE("an idle store does not write to its directory", "[store][admission]") {

@@ -105,6 +105,8 @@ TEST_CASE("while PD has not told the time, what may have expired is not answered
     cluster.Kill(id, true);
     cluster.node(id).is_driver_away = true;
     cluster.Open(id);
+    cluster.pd(id).is_away = false;
+    cluster.pd(id).is_held = true;  // PD admits the store, but gives no timestamps.
   }
   const StoreId leader = cluster.Leader();
   const auto is_refused = [&cluster, leader] {
@@ -114,7 +116,10 @@ TEST_CASE("while PD has not told the time, what may have expired is not answered
   };
   REQUIRE(is_refused());
   REQUIRE(cluster.MustGet("for ever") == "v");
-  for (const StoreId id : {1, 2, 3}) cluster.pd(id).is_away = false;
+  for (const StoreId id : {1, 2, 3}) {
+    cluster.pd(id).is_held = false;
+    for (const auto& answer : std::exchange(cluster.pd(id).held, {})) answer();
+  }
   Pass(cluster, absl::Seconds(1));
   REQUIRE_FALSE(is_refused());
   Pass(cluster, absl::Seconds(5));

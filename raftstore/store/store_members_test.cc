@@ -169,23 +169,6 @@ TEST_CASE("a store that was away while its peer was removed hears of it from PD"
   REQUIRE(cluster.DataOf(away).empty());
 }
 
-TEST_CASE("a store that starts without PD waits for it only after losing a vote",
-          "[store][members]") {
-  Members cluster;
-  cluster.AddVoter();
-  const StoreId old = cluster.Leader() % 3 + 1;
-  cluster.Stop(old);
-  cluster.node(old).is_driver_away = true;
-  cluster.Open(old);
-  cluster.Pass(absl::Seconds(8));
-  REQUIRE(cluster.ReportOf(old).missing_redundancy.empty());
-  cluster.MustRemove(10 + old);
-  REQUIRE_FALSE(cluster.ReportOf(old).missing_redundancy.empty());
-  cluster.pd(old).is_away = false;
-  cluster.Pass(absl::Seconds(3));
-  REQUIRE(cluster.ReportOf(old).missing_redundancy.empty());
-}
-
 TEST_CASE("a store starts although its engine can't delete the rows of removed peers yet",
           "[store][members]") {
   constexpr RegionId kRegions = 100;

@@ -89,7 +89,7 @@ TEST_CASE("a closed store still ends transactions, and shows keys", "[store][res
   CHECK_FALSE(is_refused(&In::mutable_inspect_key, &Out::inspect_key));
 }
 
-TEST_CASE("stores stay closed after a power cut, without PD", "[store][restore][crash]") {
+TEST_CASE("stores stay closed after a power cut", "[store][restore][crash]") {
   TestCluster cluster;
   cluster.Leader();
   Tell(cluster, {1, 2, 3}, kRestore);
@@ -98,6 +98,10 @@ TEST_CASE("stores stay closed after a power cut, without PD", "[store][restore][
     cluster.node(id).is_driver_away = true;
   }
   for (const StoreId id : {1, 2, 3}) cluster.Open(id);
+  for (const StoreId id : {1, 2, 3})
+    REQUIRE(ReadIdent(*cluster.node(id).db).value()->restore_id == kRestore);
+  Tell(cluster, {1, 2, 3}, kRestore);
+  for (const StoreId id : {1, 2, 3}) cluster.pd(id).is_away = false;
   const StoreId leader = cluster.Leader();
   REQUIRE(IsRefused(Read(cluster, leader)));
   REQUIRE(Read(cluster, leader, kRestore).has_not_found());

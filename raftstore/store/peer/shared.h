@@ -71,7 +71,7 @@ struct Shared {
   StoreHealth health = {};
 
   // False until PD admits the store. Until then, Raft gets no ticks and no messages, so no peer
-  // here votes or leads. After a restart, `pd_answer_wait` limits this (options.h).
+  // here votes or leads.
   bool is_admitted = false;
 
   bool has_caught_up = false;  // See replicas/catch_up_watch.h.

@@ -13,24 +13,8 @@ absl::Status RedundancyWait::Load() {
   return absl::OkStatus();
 }
 
-void RedundancyWait::WatchVotes() {
-  if (!watches_votes_) return;
-  for (const WorkList list : {WorkList::kAwake, WorkList::kAsleep}) {
-    for (const Peer* const peer : parts_.peers.In(list)) {
-      const nokv::Peer* const own = peer->region().FindPeer(peer->raft().id());
-      if (own != nullptr && own->role == PeerRole::kVoter) {
-        voted_.insert(peer->region().id);
-      } else if (voted_.contains(peer->region().id)) {
-        return Take("this store has lost a vote, and waits until PD confirms the redundancy");
-      }
-    }
-  }
-}
-
 // The record needs no sync, because it precedes the store's admission and replicas in the log.
 void RedundancyWait::Take(const std::string& missing) {
-  watches_votes_ = false;
-  voted_.clear();
   missing_ = missing;
   const bool waits = !missing.empty();
   if (waits == has_record_) return;

@@ -10,7 +10,6 @@
 #include "engine/base/status.h"
 #include "raftstore/store/peer/store_parts.h"
 
-#include <set>
 #include <string>
 
 namespace nokv::store {
@@ -24,11 +23,6 @@ class RedundancyWait {
   // Takes PD's answer to a heartbeat. An empty one ends the wait.
   void Take(const std::string& missing);
 
-  // Begins the wait if a replica has lost its vote since the start: the vote may have gone to a
-  // replacement that no longer runs. Does nothing once PD has answered. Call it before the store
-  // takes part in Raft, and before removed peers are destroyed.
-  void WatchVotes();
-
   // Why the store waits. Empty if it doesn't.
   const std::string& missing() const { return missing_; }
 
@@ -36,8 +30,6 @@ class RedundancyWait {
   const StoreParts parts_;
   std::string missing_;
   bool has_record_ = false;
-  bool watches_votes_ = true;
-  std::set<RegionId> voted_;  // Regions in which WatchVotes() has seen a vote.
 };
 
 }  // namespace nokv::store

@@ -36,7 +36,6 @@ absl::Status Validate(const StoreOptions& options) {
       {"tick", options.tick},
       {"store_heartbeat_interval", options.store_heartbeat_interval},
       {"region_heartbeat_interval", options.region_heartbeat_interval},
-      {"pd_answer_wait", options.pd_answer_wait},
       {"lineage_interval", options.lineage_interval},
       {"timeout_default", options.timeout_default},
       {"timeout_max", options.timeout_max},

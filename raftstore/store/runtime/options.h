@@ -47,11 +47,6 @@ struct StoreOptions {
   absl::Duration store_heartbeat_interval = absl::Seconds(1);
   absl::Duration region_heartbeat_interval = absl::Seconds(10);
 
-  // After a restart, the store's peers don't vote until PD accepts the store, because its directory
-  // may be an old copy. After this time they vote without PD, unless PD has said that another
-  // process uses the directory.
-  absl::Duration pd_answer_wait = absl::Seconds(3);
-
   // A running store changes its lineage at this interval. PD can then recognise copies of the
   // directory that were made before. It accepts copies that are younger.
   absl::Duration lineage_interval = absl::Seconds(10);

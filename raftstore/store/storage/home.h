@@ -1,7 +1,7 @@
 // The home of a store's directory: its own address and PD's, when PD last accepted it.
 //
 // A directory that starts somewhere else has been moved or copied, and only PD can tell which. So
-// away from home, a store waits for the PD that the operator has named, and calls no saved address
+// away from home, a store calls only the PD that the operator has named, and no saved address
 // that could belong to another installation.
 //
 // Thread-safety: values. Functions that take a database are as safe as the database.
@@ -30,7 +30,7 @@ struct Home {
 // True if `now` names one of the PDs of `home`. The store may then call the saved members of PD.
 bool HasSamePd(const Home& home, const Home& now);
 
-// True if the store may call the saved addresses of stores, and may start without PD.
+// True if the store may call the saved addresses of stores.
 bool IsAtHome(const Home& home, const Home& now);
 
 std::string HomeKey();

@@ -49,11 +49,11 @@ class Case(cluster_operator.OperatorCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
-    def have_leaders(self, *stores):
-        """Whether these stores know a leader for each of their regions. Doesn't need PD."""
-        figures = [processes.variables(self.cluster.metrics_of_store[store]).get("NoKV.Store", {})
-                   for store in stores]
-        return all(each.get("regions") and not each["regions_without_leader"] for each in figures)
+    def await_waiting_for_pd(self, *stores):
+        for store in stores:
+            port = self.cluster.metrics_of_store[store]
+            self.wait_for(f"store {store} waits for PD",
+                          lambda at=port: "has not admitted" in processes.page(at, "/readyz")[1])
 
 
 class Stores(Case):
@@ -66,14 +66,13 @@ class Stores(Case):
         ids = {store["address"]: store["id"] for store in self.status()["stores"]}
         self.assertEqual(set(ids), set(cluster.addresses.values()))
 
-        # Stores 2 and 3 may never have talked to each other, and must do so without PD.
         self.wait_for("the stores have saved their addresses", lambda: all(
             address in self.saved_addresses(store) for store in (2, 3) for address in ids))
         for daemon in cluster.daemons():
             daemon.kill()
         for store in (2, 3):
             cluster.stores[store].start()
-        self.wait_for("leaders without PD", lambda: self.have_leaders(2, 3))
+        self.await_waiting_for_pd(2, 3)
         for daemon in (cluster.pd, cluster.gateway):
             daemon.start()
         cluster.wait_until_it_serves()
@@ -102,7 +101,7 @@ class Stores(Case):
             daemon.kill()
         for store in cluster.stores.values():
             store.start()
-        self.wait_for("leaders without PD", lambda: self.have_leaders(1, 2, 3))
+        self.await_waiting_for_pd(1, 2, 3)
         for daemon in (cluster.pd, cluster.gateway):
             daemon.start()
         cluster.wait_until_it_serves()

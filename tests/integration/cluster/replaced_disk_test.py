@@ -77,7 +77,7 @@ class ReplacedDisk(cluster_operator.OperatorCase):
         cluster.pd.kill()
         self.assertEqual(cluster.stores[4].stop(), 0)
         cluster.stores[4].start()
-        self.await_reason(4, "until PD confirms")
+        self.await_reason(4, "has not admitted")
         cluster.pd.start()
         self.await_ready(4)
         cluster.stores[1].kill()

@@ -176,9 +176,6 @@ absl::Status StoreHost::Make(uint64_t cluster_id) {
   options.store_id = id_;
   options.address = address();
   options.location = {.zone = fmt::format("zone-{}", number_ % kZones), .host = address()};
-  // Without an answer of PD, the store would go on after a while. No test may expect more than the
-  // documents promise, so this store waits until PD is reachable.
-  if (standing_ == Standing::kOutdated) options.pd_answer_wait = absl::Hours(1);
   const store::Dependencies dependencies{
       .db = *process.db,
       .loop = process.executor,
