@@ -3,6 +3,7 @@
 #include "cmd/pd/process.h"
 #include "engine/vfs/file_system.h"
 #include "lib/net/grpc/log.h"
+#include "lib/net/socket/resolver.h"
 #include "ops/daemon/flags.h"
 #include "ops/daemon/logging.h"
 #include "ops/daemon/process_setup.h"
@@ -14,24 +15,16 @@
 #include <absl/time/time.h>
 #include <spdlog/spdlog.h>
 
-#include <array>
 #include <atomic>
 #include <cstdio>
 #include <memory>
 #include <optional>
-#include <unistd.h>
 #include <utility>
 
 namespace nokv::cli {
 namespace {
 
 std::atomic<bool> must_end = false;
-
-std::string NameOfThisMachine() {
-  std::array<char, 256> name{};
-  const bool is_known = ::gethostname(name.data(), name.size() - 1) == 0 && name[0] != '\0';
-  return is_known ? name.data() : "localhost";
-}
 
 void PrintPdIsReady(const placement::Settings& settings, const placement::Summary& summary) {
   const std::string what =
@@ -48,7 +41,7 @@ void PrintPdIsReady(const placement::Settings& settings, const placement::Summar
 }
 
 absl::Status RunDriver(placement::Words words) {
-  words.host_name = NameOfThisMachine();
+  words.host_name = net::NameOfThisMachine();
   daemon::SetUpDaemon();
   RETURN_IF_ERROR(daemon::SetUpLogging(words.log_level));
   net::SendLogTo([](std::string_view line) { spdlog::debug("grpc: {}", line); });

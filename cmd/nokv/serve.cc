@@ -166,7 +166,7 @@ void AddFlags(CLI::App& command, serve::Words& words) {
   command
       .add_option("--host-name", words.host_name,
                   "Name of the machine on which this store runs, the same for all its stores. "
-                  "Default: not known")
+                  "Default: the system's host name")
       ->type_name("NAME");
   command
       .add_option("--pd-addr", words.pd_addr,

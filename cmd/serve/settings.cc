@@ -3,6 +3,7 @@
 #include "cmd/serve/store_threads.h"
 #include "engine/base/machine_memory.h"
 #include "lib/hot/write_limit.h"
+#include "lib/net/socket/resolver.h"
 #include "ops/daemon/flags.h"
 #include "ops/daemon/memory_limit.h"
 #include "ops/daemon/scrub.h"
@@ -61,6 +62,7 @@ absl::StatusOr<store::StoreLocation> LocationOf(const Words& words) {
   ASSIGN_OR_RETURN(location.zone, PlaceOf("--zone", words.zone));
   ASSIGN_OR_RETURN(location.rack, PlaceOf("--rack", words.rack));
   ASSIGN_OR_RETURN(location.host, PlaceOf("--host-name", words.host_name));
+  if (location.host.empty()) location.host = net::NameOfThisMachine();
   return location;
 }
 

@@ -1,5 +1,7 @@
 #include "cmd/serve/settings.h"
 
+#include "lib/net/socket/resolver.h"
+
 #include <catch2/catch.hpp>
 
 #include <string>
@@ -105,6 +107,10 @@ TEST_CASE("a store can be told where it runs", "[serve]") {
   CHECK(settings->store.location.zone == "north");
   CHECK(settings->store.location.rack == words.rack);
   CHECK(settings->store.location.host == "host 5");
+
+  Words unnamed = words;
+  unnamed.host_name.clear();
+  CHECK(Interpret(unnamed, nullptr)->store.location.host == net::NameOfThisMachine());
 
   Words wrong = words;
   wrong.rack += "r";

@@ -4,14 +4,13 @@
 #include "cmd/nokv/doctor/observe.h"
 #include "cmd/nokv/doctor/report.h"
 #include "cmd/nokv/layout.h"
+#include "lib/net/socket/resolver.h"
 #include "ops/daemon/password_source.h"
 #include "ops/text/text.h"
 
 #include <CLI/CLI.hpp>
 
-#include <array>
 #include <cstdio>
-#include <unistd.h>
 
 namespace nokv::cli {
 namespace {
@@ -30,10 +29,7 @@ absl::Status WithPrintableMessage(const absl::Status& status) {
 }
 
 absl::StatusOr<doctor::Plan> DoctorsPlan(doctor::Words words) {
-  std::array<char, 256> name{};
-  if (::gethostname(name.data(), name.size() - 1) == 0 && name[0] != '\0') {
-    words.host_name = name.data();
-  }
+  words.host_name = net::NameOfThisMachine();
   if (words.program == "redis" && words.config.empty() && words.pd_addr.empty() && !words.workdir) {
     words.pd_addr = daemon::Variable("NOKV_PD_ADDR");  // As nokv-redis does.
   }

@@ -3,11 +3,13 @@
 #include "lib/net/socket/detached_thread.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <future>
 #include <memory>
 #include <netdb.h>
 #include <resolv.h>
+#include <unistd.h>
 
 namespace nokv::net {
 namespace {
@@ -91,6 +93,15 @@ absl::StatusOr<IpAddresses> LookUpIpsWithin(const std::string& host, absl::Durat
     return found.get();
   }
   return UnavailableError("the name server gives no answer in time");
+}
+
+std::string NameOfThisMachine() {
+  std::array<char, 256> bytes{};
+  if (::gethostname(bytes.data(), bytes.size() - 1) != 0 || bytes[0] == '\0') return "localhost";
+  std::string name = bytes.data();
+  std::replace_if(
+      name.begin(), name.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  return name;
 }
 
 std::optional<uint16_t> LookUpPort(const std::string& service) {

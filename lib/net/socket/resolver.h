@@ -35,6 +35,9 @@ absl::StatusOr<IpAddresses> LookUpIps(const std::string& host);
 // The system's lookup can't be cancelled. So a name gets a thread, which may outlive this call.
 absl::StatusOr<IpAddresses> LookUpIpsWithin(const std::string& host, absl::Duration timeout);
 
+// The host name, with '?' for each byte that is not printable ASCII. "localhost" if it has none.
+std::string NameOfThisMachine();
+
 // Takes a number, or a name in /etc/services.
 std::optional<uint16_t> LookUpPort(const std::string& service);
 
