@@ -89,6 +89,19 @@ TEST_CASE("clocks of hosts differ in rate and date, and none goes back", "[simul
   REQUIRE(fast.WallMillis() == 1'000'000 + 1'001'500 - 5'000);
 }
 
+TEST_CASE("the clock of a paused machine stands still, and only its date catches up",
+          "[simulation]") {
+  EventQueue queue(1);
+  SimClock clock(queue, 1'000'000);
+  queue.RunFor(absl::Seconds(1));
+  clock.PauseMachine(5, absl::Seconds(3));
+  queue.RunFor(absl::Seconds(2));
+  REQUIRE(clock.WallMillis() == 1'001'000);
+  queue.RunFor(absl::Seconds(3));
+  REQUIRE(clock.MonotonicNanos() == 3'000'000'000);
+  REQUIRE(clock.WallMillis() == 1'006'000);
+}
+
 TEST_CASE("an executor's tasks run later, in order of priority, and help is possible",
           "[simulation]") {
   EventQueue queue(1);

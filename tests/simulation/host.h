@@ -9,13 +9,14 @@
 
 #include <absl/time/time.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <utility>
 
 namespace nokv::simulation {
 
-// The clock of one host. It may run at a wrong rate, start at a wrong date, and jump.
+// The clock of one host. It may run at a wrong rate, start at a wrong date, jump, and stand still.
 class SimClock final : public Clock {
  public:
   explicit SimClock(EventQueue& queue, uint64_t wall_millis = 1'700'000'000'000)
@@ -24,7 +25,7 @@ class SimClock final : public Clock {
   uint64_t WallMillis() override { return wall_millis_ + MonotonicNanos() / 1'000'000; }
 
   uint64_t MonotonicNanos() override {
-    const uint64_t passed = queue_.now_nanos() - since_;
+    const uint64_t passed = queue_.now_nanos() - std::min(since_, queue_.now_nanos());
     return counted_ + passed +
            static_cast<uint64_t>(static_cast<int64_t>(passed / 1000) * rate_ppm_ / 1000);
   }
@@ -36,7 +37,7 @@ class SimClock final : public Clock {
   // time.
   void set_rate_ppm(int64_t rate_ppm) {
     counted_ = MonotonicNanos();
-    since_ = queue_.now_nanos();
+    since_ = std::max(since_, queue_.now_nanos());
     rate_ppm_ = rate_ppm;
   }
 
@@ -48,10 +49,21 @@ class SimClock final : public Clock {
 
   void JumpWall(int64_t millis) { wall_millis_ += static_cast<uint64_t>(millis); }
 
+  // Pauses the host of this clock as a hypervisor does: the clock stands still too. The date is
+  // corrected within a second after the pause, but the monotonic clock stays behind.
+  void PauseMachine(HostId host, absl::Duration duration) {
+    if (since_ > queue_.now_nanos()) return;
+    queue_.Pause(host, duration);
+    counted_ = MonotonicNanos();
+    since_ = queue_.now_nanos() + static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration));
+    queue_.After(host, queue_.Between(duration, duration + absl::Seconds(1)),
+                 [this, duration] { JumpWall(absl::ToInt64Milliseconds(duration)); });
+  }
+
  private:
   EventQueue& queue_;
-  uint64_t since_;        // Virtual time when the rate was set.
-  uint64_t counted_ = 0;  // This clock's count when the rate was set.
+  uint64_t since_;        // Virtual time when the rate was set, or when a pause ends.
+  uint64_t counted_ = 0;  // This clock's count at that time.
   int64_t rate_ppm_ = 0;
   uint64_t wall_millis_;  // The date when the clock counts 0.
 };

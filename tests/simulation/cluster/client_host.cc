@@ -69,6 +69,10 @@ void ClientHost::Stop(Death death) {
   machine_.EndDeath(death);
 }
 
+void ClientHost::PauseMachine(absl::Duration duration) {
+  if (is_up()) running_->clock.PauseMachine(machine_.host(), duration);
+}
+
 void ClientHost::Rest() {
   rests_ = true;
   if (!is_up()) return;

@@ -30,6 +30,8 @@ class ClientHost {
   void Start();
   void Stop(Death death);
 
+  void PauseMachine(absl::Duration duration);
+
   bool is_up() const { return running_ != nullptr; }
 
   // From now on the users start no new operations, not even after a restart of the process.

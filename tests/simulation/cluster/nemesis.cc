@@ -208,7 +208,17 @@ void Nemesis::Pause() {
   }
   if (harm_.clocks && random().OneIn(2)) return HarmClock(store, pd);
   if (!harm_.pauses) return;
+  if (random().OneIn(2)) return PauseMachine(store, pd);
   queue.Pause(pd != 0 ? PdHostId(pd) : StoreHostId(store), AnyWhile());
+}
+
+// The cluster's time may stand still with PD's machine, so that also counts as a wrong clock.
+void Nemesis::PauseMachine(uint64_t store, uint64_t pd) {
+  const absl::Duration duration = AnyWhile();
+  if (pd != 0 && harm_.clocks) return cluster_.pd(pd).PauseMachine(duration);
+  if (cluster_.clients() == 0 || !random().OneIn(3))
+    return cluster_.store(store).PauseMachine(duration);
+  cluster_.client(1 + random().Uniform(cluster_.clients())).PauseMachine(duration);
 }
 
 void Nemesis::HarmClock(uint64_t store, uint64_t pd) {

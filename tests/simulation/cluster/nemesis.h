@@ -23,7 +23,7 @@ struct Harm {
   bool partitions = false;
   bool streams = false;    // Between stores: late frames, broken and half-open streams.
   bool calls = false;      // Late and lost commands and replies.
-  bool pauses = false;     // Processes pause, some for several elections.
+  bool pauses = false;     // Processes or whole machines pause, some for several elections.
   bool stalls = false;     // Disks stall.
   bool clocks = false;     // Clocks jump, and those of stores change their rates.
   bool handovers = false;  // Stores transfer their leaderships and restart.
@@ -55,11 +55,6 @@ Harm DrawTurnoverHarm(Random& random);
 // stores come and go, which moves them anyway.
 Harm WithSplits(Harm harm, Random& random);
 
-// After a restart, PD's time jumps ahead by up to 3 s and then stands still.
-inline bool MayMovePdTime(const Harm& harm) {
-  return harm.pd || harm.copies || harm.orders || harm.clocks;
-}
-
 // The names of the enabled faults.
 std::string Describe(const Harm& harm);
 
@@ -89,6 +84,7 @@ class Nemesis {
   void Cut();
   void IsolatePd(bool is_one_way);
   void Pause();
+  void PauseMachine(uint64_t store, uint64_t pd);
   void HarmClock(uint64_t store, uint64_t pd);
   void Depose();
   void ResetStreams(uint64_t store);

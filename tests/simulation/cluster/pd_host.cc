@@ -81,6 +81,10 @@ void PdHost::JumpClock(int64_t millis) {
   if (is_up()) running_->clock.JumpWall(millis);
 }
 
+void PdHost::PauseMachine(absl::Duration duration) {
+  if (is_up()) running_->clock.PauseMachine(machine_.host(), duration);
+}
+
 void PdHost::StallDisk(absl::Duration duration) {
   if (is_up()) running_->disk_executor.Stall(duration);
 }

@@ -53,6 +53,7 @@ class PdHost {
 
   // Makes the date of the machine jump.
   void JumpClock(int64_t millis);
+  void PauseMachine(absl::Duration duration);
   void StallDisk(absl::Duration duration);
 
  private:

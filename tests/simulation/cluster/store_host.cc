@@ -341,6 +341,11 @@ void StoreHost::JumpMonotonicClock(uint64_t millis) {
   if (is_up() && !options_.store.lease_reads) running_->clock.JumpMonotonic(millis);
 }
 
+void StoreHost::PauseMachine(absl::Duration duration) {
+  if (options_.store.lease_reads) return machine_.world().queue.Pause(machine_.host(), duration);
+  if (is_up()) running_->clock.PauseMachine(machine_.host(), duration);
+}
+
 void StoreHost::SetClockRate(int64_t rate_ppm) {
   if (is_up()) running_->clock.set_rate_ppm(rate_ppm);
 }

@@ -124,6 +124,9 @@ class StoreHost {
   // Moves the monotonic clock forwards, unless the store has leases: its promises would end early.
   void JumpMonotonicClock(uint64_t millis);
 
+  // See SimClock::PauseMachine(). With leases, only the process pauses: they need a running clock.
+  void PauseMachine(absl::Duration duration);
+
   // See SimClock::set_rate_ppm(). A new process has a good clock.
   void SetClockRate(int64_t rate_ppm);
 

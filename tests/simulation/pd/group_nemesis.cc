@@ -8,9 +8,9 @@ namespace nokv::simulation {
 namespace {
 
 constexpr std::array<const char*, static_cast<size_t>(Trouble::kCount)> kTroubleNames = {
-    "kills",     "power cuts", "within writes", "pauses",     "partitions",
-    "refusals",  "messages",   "stalls",        "full disks", "clocks",
-    "transfers", "removals",   "lost disks",    "copies",     "new leaders"};
+    "kills",      "power cuts", "within writes", "pauses",         "partitions", "refusals",
+    "messages",   "stalls",     "full disks",    "clocks",         "transfers",  "removals",
+    "lost disks", "copies",     "new leaders",   "paused machines"};
 
 }  // namespace
 
@@ -79,6 +79,8 @@ void GroupNemesis::Act(Trouble kind) {
     case Trouble::kPauses:
       world_.Count("pauses");
       return world_.queue.Pause(host.id(), duration);
+    case Trouble::kPausedMachines:
+      return PauseMachine(host, duration);
     case Trouble::kPartitions:
     case Trouble::kRefusals:
       return Separate(kind, host.id());
@@ -137,6 +139,17 @@ void GroupNemesis::Separate(Trouble kind, HostId alone) {
   });
 }
 
+// Clients reach the machine a moment before the other members do, which would tell it of a new
+// term.
+void GroupNemesis::PauseMachine(MemberHost& host, absl::Duration duration) {
+  world_.Count("paused machines");
+  host.PauseMachine(duration);
+  for (HostId other = 1; other <= group_.size(); ++other) {
+    if (other != host.id()) world_.network.Cut(other, host.id());
+  }
+  world_.queue.After(kWorld, duration + absl::Milliseconds(300), [this] { world_.network.Heal(); });
+}
+
 void GroupNemesis::FillDisk() {
   MemberHost& host = AnyMember();
   host.SetDiskFull(true);
@@ -165,8 +178,7 @@ void GroupNemesis::HitCopy(HostId receiver) {
   });
 }
 
-// Cuts a new leader off while its first saves are on their way. Its timestamps are then ahead of
-// the clock, so only the saved mark protects them.
+// Cuts a new leader off while its first saves are on their way.
 void GroupNemesis::HitNewLeader(HostId old_leader, uint64_t until_ms) {
   if (is_over_ || world_.NowMs() > until_ms) return;
   for (HostId id = 1; id <= group_.size(); ++id) {

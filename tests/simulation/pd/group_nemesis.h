@@ -32,6 +32,7 @@ enum class Trouble : uint8_t {
   kLostDisks,
   kCopies,
   kNewLeaders,
+  kPausedMachines,
   kCount,
 };
 
@@ -65,6 +66,7 @@ class GroupNemesis {
   void Act(Trouble kind);
   void Kill(Ending ending);
   void Separate(Trouble kind, HostId alone);
+  void PauseMachine(MemberHost& host, absl::Duration duration);
   void FillDisk();
   void JumpClock();
   void HitCopy(HostId receiver);
@@ -73,7 +75,7 @@ class GroupNemesis {
   // Often the leader, where a fault has the most effects.
   MemberHost& AnyMember();
 
-  // Between 50 ms and 6.4 s: some are shorter than a lease, others last for several elections.
+  // Between 50 ms and 6.4 s: some are shorter than an election, others last for several elections.
   absl::Duration AnyWhile() {
     return absl::Milliseconds((50 + random().Uniform(50)) << random().Uniform(7));
   }

@@ -31,7 +31,7 @@ struct Promises {
 
 class GroupOracle {
  public:
-  static constexpr uint64_t kAheadMsMax = 500;
+  static constexpr uint64_t kAheadMsMax = 50;
 
   const Promises& promises() const { return promises_; }
 

@@ -109,6 +109,19 @@ TEST_CASE("a single PD becomes three without a failed call", "[simulation][pd]")
   REQUIRE(scene.Directory(1).group_rows > 0);
 }
 
+TEST_CASE("the time doesn't jump ahead when PD restarts", "[simulation][pd]") {
+  Scene scene;
+  if (GENERATE(false, true)) scene.Form();
+  scene.world().oracle.LimitLeadFrom(scene.world().NowMs());
+  for (int restart = 0; restart < 5; ++restart) {
+    const HostId leader = scene.Leader();
+    scene.host(leader).Restart(Ending::kKill, absl::ZeroDuration());
+    const uint64_t before = scene.world().tally["timestamps"];
+    scene.Run(absl::Seconds(3));
+    REQUIRE(scene.world().tally["timestamps"] > before);
+  }
+}
+
 TEST_CASE("each member has the users without a leader, and knows when it lacks them",
           "[simulation][pd]") {
   Scene scene({.page_bytes = 64});
@@ -239,7 +252,7 @@ TEST_CASE("one wrong clock doesn't move the time, whoever leads", "[simulation][
     REQUIRE_OK(scene.MoveLeader(3, scene.IdOf(leader)));
     scene.Run(absl::Seconds(2));
     const uint64_t newest_ms = pd::PhysicalMs(scene.world().oracle.promises().timestamp);
-    REQUIRE(newest_ms + GroupOracle::kAheadMsMax > scene.world().NowMs());
+    REQUIRE(newest_ms + 500 > scene.world().NowMs());
   }
 }
 

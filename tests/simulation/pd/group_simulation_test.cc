@@ -36,7 +36,7 @@ TEST_CASE("a group of PDs keeps its promises under harm and recovers", "[simulat
        {"kills", "power cuts", "deaths within a write", "gentle restarts", "pauses", "partitions",
         "refusals", "stalls", "writes to a full disk", "clock jumps", "transfers", "copies hit",
         "new leaders hit", "disks lost", "emptied members refused", "running members removed",
-        "members replaced"}) {
+        "members replaced", "paused machines"}) {
     INFO(what);
     CHECK(total[what] > seeds.count / 10);
   }

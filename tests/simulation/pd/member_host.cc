@@ -207,6 +207,10 @@ void MemberHost::SetClockError(int64_t error_ms) {
   clock_error_ms_ = error_ms;
 }
 
+void MemberHost::PauseMachine(absl::Duration duration) {
+  if (process_ != nullptr) process_->clock.PauseMachine(host_, duration);
+}
+
 void MemberHost::StallDisk(absl::Duration duration) {
   if (process_ == nullptr) return;
   if (duration == absl::InfiniteDuration()) return process_->log_executor.SetSlowness(duration);

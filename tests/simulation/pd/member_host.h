@@ -63,7 +63,8 @@ class MemberHost {
 
   void SetClockError(int64_t error_ms);
 
-  // These three concern the present process. An infinite stall lasts until Spare().
+  // These four concern the present process. An infinite stall lasts until Spare().
+  void PauseMachine(absl::Duration duration);
   void StallDisk(absl::Duration duration);
   void SetDiskFull(bool is_full);
   void SlowDisk(absl::Duration delay);

@@ -54,7 +54,7 @@ ServiceSimulationResult SimulateService(const TransactionSimulationOptions& opti
   if (!copied.ok()) run.world().oracle.Violate(copied.ToString());
 
   transactions::CallRules rules{.counter_bits = mvcc::Timestamp::kCounterBits};
-  if (!MayMovePdTime(setting.harm) && setting.cluster.pds == 1) rules.ttl_error_ms = 100;
+  if (!setting.harm.clocks) rules.ttl_error_ms = 100;
   record.coverage["calls"] = record.calls.size();
   record.coverage["splits"] = run.cluster().splits();
   record.coverage["merges"] = run.cluster().merges();

@@ -80,7 +80,7 @@ class Run {
 
 void Run::Judge() {
   if (!run_.is_well()) return;
-  if (!MayMovePdTime(harm_) && counters_.shortest_life.value_or(kLockLifeMin) < kLockLifeMin) {
+  if (!harm_.clocks && counters_.shortest_life.value_or(kLockLifeMin) < kLockLifeMin) {
     return run_.world().oracle.Violate(
         fmt::format("locks expired after {} ms, their owner alive",
                     absl::ToInt64Milliseconds(*counters_.shortest_life)));

@@ -55,6 +55,7 @@ void TransactionUser::Run() {
   next_reading_ = 0;
   found_.clear();
   id_ = recorder_.Begin(number_, world_.queue);
+  lag_at_begin_ = ClockLag();
   client_.GetTimestamp(options_.timeout,
                        [this](const absl::StatusOr<Timestamp>& drawn) { TakeSnapshot(drawn); });
 }
@@ -207,8 +208,10 @@ void TransactionUser::TakeOutcome(const absl::StatusOr<client::CommitOutcome>& o
   }
   ++counters_.conflicts;
   if (std::holds_alternative<client::Aborted>(*outcome)) {
+    // If the machine was paused during the transaction, its locks begin with that much less life.
     const absl::Duration life =
-        absl::Nanoseconds(static_cast<int64_t>(world_.queue.now_nanos() - sent_nanos));
+        absl::Nanoseconds(static_cast<int64_t>(world_.queue.now_nanos() - sent_nanos)) +
+        ClockLag() - lag_at_begin_;
     counters_.shortest_life = std::min(life, counters_.shortest_life.value_or(life));
   }
   if (std::holds_alternative<client::AlreadyExists>(*outcome)) return End(Outcome::kAborted);

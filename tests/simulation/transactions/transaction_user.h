@@ -92,6 +92,12 @@ class TransactionUser final : public User {
 
   Random& random() { return world_.queue.random(); }
 
+  // How far the machine's monotonic clock is behind the world's.
+  absl::Duration ClockLag() const {
+    return absl::Nanoseconds(
+        static_cast<int64_t>(world_.queue.now_nanos() - client_.clock().MonotonicNanos()));
+  }
+
   World& world_;
   const HostId host_;
   client::Client& client_;
@@ -113,6 +119,7 @@ class TransactionUser final : public User {
   bool is_kept_ = false;  // Garbage collection must keep the snapshot.
   size_t next_reading_ = 0;
   Found found_;
+  absl::Duration lag_at_begin_;  // Of the transaction.
 };
 
 }  // namespace nokv::simulation
