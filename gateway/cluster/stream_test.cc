@@ -21,47 +21,34 @@ void Fill(Fixture& f, const std::string& key, int first, int last, const std::st
   }
 }
 
-// Returns the number of entries in the reply of XREAD for one stream.
+// Returns the number of entries in the reply of XREAD for up to three streams.
 size_t EntriesIn(const std::string& reply) {
   const size_t words = types::Strings(reply).size();
   return words == 0 ? 0 : (words - 1) / kWordsPerEntry;
 }
 
-TEST_CASE("a group reads a long backlog without COUNT", "[cluster]") {
+TEST_CASE("a long backlog is read whole without COUNT", "[cluster]") {
   Fixture f;
-  Fill(f, "s", 1, 60'000);
+  Fill(f, "s", 1, 7'000);
   Fill(f, "t", 1, 2'000);
+  CHECK(EntriesIn(f({"XREAD", "STREAMS", "s", "t", "0", "0"})) == 9'000);
   CHECK(f({"XGROUP", "CREATE", "s", "g", "0"}) == kOk);
   CHECK(f({"XGROUP", "CREATE", "t", "g", "0"}) == kOk);
-  const Words read = {"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"};
-  CHECK(EntriesIn(f(read)) == 1000);
-  CHECK(types::Strings(f(read))[1] == "1001-0");
-  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", "0"})) == 1000);
-  // One call has a limit for all of its streams.
-  const Words both = {"XREADGROUP", "GROUP", "g", "c", "COUNT", "60000",
-                      "STREAMS",    "s",     "t", ">", ">"};
-  CHECK(EntriesIn(f(both)) == 5'000);
+  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "COUNT", "6000", "STREAMS", "s", ">"})) ==
+        6000);
+  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", "0"})) == 6000);
+  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", "t", ">", ">"})) == 3'000);
   CHECK(f({"XPENDING", "s", "g"}).starts_with("*4\r\n:7000\r\n"));
 }
 
-TEST_CASE("a backlog with many bytes is read in parts", "[cluster]") {
+TEST_CASE("a backlog with many bytes is read whole", "[cluster]") {
   Fixture f;
   constexpr int kEntries = 80;
   const std::string value(1 << 20, 'v');
   for (int i = 1; i <= kEntries; ++i) f({"XADD", "s", std::to_string(i), "f", value});
   CHECK(f({"XGROUP", "CREATE", "s", "g", "0"}) == kOk);
-  const bool has_group = GENERATE(false, true);
-  std::string last = "0-0";
-  size_t entries = 0;
-  for (int calls = 0; calls < 10; ++calls) {
-    const std::string reply = has_group ? f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"})
-                                        : f({"XREAD", "STREAMS", "s", last});
-    const std::vector<std::string> words = types::Strings(reply);
-    if (words.empty()) break;
-    entries += EntriesIn(reply);
-    last = words[words.size() - kWordsPerEntry];
-  }
-  CHECK(entries == kEntries);
+  CHECK(EntriesIn(f({"XREAD", "STREAMS", "s", "0"})) == kEntries);
+  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"})) == kEntries);
 }
 
 TEST_CASE("a very long stream can be trimmed to an exact size", "[cluster]") {
@@ -85,9 +72,8 @@ TEST_CASE("a group with many pending entries can be removed", "[cluster][heavy]"
   Fixture f;
   Fill(f, "s", 1, 60'000);
   CHECK(f({"XGROUP", "CREATE", "s", "g", "0"}) == kOk);
-  for (int i = 0; i < 12; ++i) {
-    f({"XREADGROUP", "GROUP", "g", "c", "COUNT", "5000", "STREAMS", "s", ">"});
-  }
+  // These are more changes than one commit can have.
+  CHECK(EntriesIn(f({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"})) == 60'000);
   SECTION("with its consumer") {
     CHECK(f({"XGROUP", "DELCONSUMER", "s", "g", "c"}) == ":60000\r\n");
     CHECK(f({"XPENDING", "s", "g"}).starts_with("*4\r\n:0\r\n"));

@@ -142,8 +142,7 @@ absl::Status Stream::Visit(const EntryRange& range, Visitor visit) {
                       .start = start,
                       .end = end,
                       .is_reverse = range.is_reverse,
-                      .records_max = std::min(range.count, state_.size),
-                      .bytes_max = range.bytes_max};
+                      .records_max = std::min(range.count, state_.size)};
   StreamEntry entry;
   return records_.Visit({&records, 1}, [&](size_t, const Record& record) {
     entry.id = stream_keys::IdIn(record.key);

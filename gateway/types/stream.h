@@ -62,7 +62,6 @@ struct EntryRange {
   StreamId end = kLastStreamId;
   bool is_reverse = false;
   uint64_t count = UINT64_MAX;
-  size_t bytes_max = SIZE_MAX;  // The visit ends after about this many bytes.
 };
 
 // Removes the first entries: either until `size_max` are left, or all before `start`.

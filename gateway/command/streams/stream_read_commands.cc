@@ -3,8 +3,6 @@
 #include "gateway/command/host.h"
 #include "gateway/command/streams/stream_commands.h"
 
-#include <algorithm>
-
 namespace nokv::command {
 namespace {
 
@@ -23,43 +21,6 @@ struct StreamRequest {
   std::optional<uint64_t> timeout_ms = {};  // Set if the client waits; 0 for ever.
   size_t first_key = 0;
   size_t streams = 0;
-};
-
-// How much a call may still read. On a cluster a transaction writes what a group has read, and a
-// command can visit only some MiB of records. So a call can end early there: the client's next call
-// gets the rest.
-class ReadLimit {
- public:
-  ReadLimit(const Call& call, const StreamRequest& request) : count_(request.count) {
-    constexpr uint64_t kUsualCount = 1000;     // The default COUNT, as in Redis after a wait.
-    constexpr uint64_t kChangesPerEntry = 20;  // A larger transaction could exceed the timeout.
-    const bool is_limited = call.keyspace.changes_max() != SIZE_MAX;
-    if (is_limited) {
-      entries_ = call.keyspace.changes_max() / kChangesPerEntry;
-      bytes_ = 16 << 20;
-    }
-    const bool has_waited = call.has_waited && !call.is_executed;
-    if (request.count == UINT64_MAX && (is_limited || has_waited)) count_ = kUsualCount;
-  }
-
-  bool has_room() const { return entries_ > 0 && bytes_ > 0; }
-
-  // Returns the range of a stream's entries that this call may still read, from `start` on.
-  types::EntryRange From(const StreamId& start) const {
-    return {.start = start, .count = std::min(count_, entries_), .bytes_max = bytes_};
-  }
-
-  void Take(const StreamEntry& entry) {
-    size_t bytes = types::kStreamIdBytes;
-    for (const std::string_view word : entry.words) bytes += word.size();
-    bytes_ -= std::min(bytes, bytes_);
-    --entries_;
-  }
-
- private:
-  uint64_t count_;  // For each stream.
-  uint64_t entries_ = UINT64_MAX;
-  size_t bytes_ = SIZE_MAX;
 };
 
 // Where to read a stream. `is_new` asks for entries that no consumer of the group has got.
@@ -245,18 +206,18 @@ resp::Writer& AddStream(OpenArray& reply, std::string_view key) {
   return writer;
 }
 
-absl::Status ReadPlain(Call& call, std::string_view key, const StreamId& after, ReadLimit* limit,
-                       OpenArray* reply) {
+absl::Status ReadPlain(Call& call, const StreamRequest& request, std::string_view key,
+                       const StreamId& after, OpenArray* reply) {
   const std::optional<StreamId> start = types::After(after);
   ASSIGN_OR_RETURN(const backend::Object* const object, call.keyspace.Find(call.database, key));
   const bool is_stream = object != nullptr && object->type == backend::ObjectType::kStream;
   if (!start || !is_stream) return absl::OkStatus();
   ASSIGN_OR_RETURN(Stream stream, Stream::Open(call.keyspace, call.database, key, object));
   std::optional<OpenArray> entries;
-  RETURN_IF_ERROR(stream.Visit(limit->From(*start), [&](const StreamEntry& entry) {
+  const types::EntryRange range{.start = *start, .count = request.count};
+  RETURN_IF_ERROR(stream.Visit(range, [&](const StreamEntry& entry) {
     if (!entries) entries.emplace(call, AddStream(*reply, key));
     ReplyEntry(entries->Next(), entry);
-    limit->Take(entry);
     return entries->has_room();
   }));
   return entries ? entries->Finish() : absl::OkStatus();
@@ -274,7 +235,7 @@ void NoteDelivery(const types::StreamState& stream, const StreamId& id, types::G
 }
 
 absl::Status ReadNew(Call& call, const StreamRequest& request, std::string_view key,
-                     ReadLimit* limit, OpenArray* reply) {
+                     OpenArray* reply) {
   ASSIGN_OR_RETURN(std::optional<Stream> stream, FindStream(call, key));
   if (!stream) return absl::OkStatus();
   ASSIGN_OR_RETURN(std::optional<StreamGroup> group, StreamGroup::Find(*stream, request.group));
@@ -282,11 +243,11 @@ absl::Status ReadNew(Call& call, const StreamRequest& request, std::string_view 
   if (!start) return absl::OkStatus();
   std::optional<OpenArray> entries;
   std::vector<StreamId> ids;
-  RETURN_IF_ERROR(stream->Visit(limit->From(*start), [&](const StreamEntry& entry) {
+  const types::EntryRange range{.start = *start, .count = request.count};
+  RETURN_IF_ERROR(stream->Visit(range, [&](const StreamEntry& entry) {
     if (!entries) entries.emplace(call, AddStream(*reply, key));
     ReplyEntry(entries->Next(), entry);
     ids.push_back(entry.id);
-    limit->Take(entry);
     return entries->has_room();
   }));
   if (!entries) return absl::OkStatus();
@@ -314,23 +275,22 @@ absl::Status ReadNew(Call& call, const StreamRequest& request, std::string_view 
 
 // Replies with the pending entries of the consumer.
 absl::Status ReadHistory(Call& call, const StreamRequest& request, std::string_view key,
-                         const StreamId& after, ReadLimit* limit, OpenArray* reply) {
+                         const StreamId& after, OpenArray* reply) {
   ASSIGN_OR_RETURN(std::optional<Stream> stream, FindStream(call, key));
   if (!stream) return absl::OkStatus();
   ASSIGN_OR_RETURN(std::optional<StreamGroup> group, StreamGroup::Find(*stream, request.group));
   if (!group) return absl::OkStatus();
   ASSIGN_OR_RETURN(const types::ConsumerState* const consumer,
                    UseConsumer(call, key, *group, request.consumer));
-  const types::EntryRange range = limit->From(types::After(after).value_or(types::kFirstStreamId));
+  const StreamId start = types::After(after).value_or(types::kFirstStreamId);
   ASSIGN_OR_RETURN(
       std::vector<PendingEntry> pending,
-      group->ReadPending({.start = range.start, .count = range.count, .consumer = consumer}));
+      group->ReadPending({.start = start, .count = request.count, .consumer = consumer}));
   std::vector<StreamId> ids;
   for (const PendingEntry& entry : pending) ids.push_back(entry.id);
   ASSIGN_OR_RETURN(const std::vector<StreamEntry> entries, stream->Read(ids));
   OpenArray answer(call, AddStream(*reply, key));
   for (size_t i = 0; i < entries.size() && answer.has_room(); ++i) {
-    limit->Take(entries[i]);
     if (!entries[i].words.empty()) {
       ReplyEntry(answer.Next(), entries[i]);
       const PendingEntry before = pending[i];
@@ -386,18 +346,17 @@ absl::Status XRead(Call& call) {
   ASSIGN_OR_RETURN(const std::vector<ReadPlace> places,
                    has_waited ? FindPlacesAgain(call, *request) : FindPlaces(call, *request));
   if (places.empty()) return absl::OkStatus();
-  ReadLimit limit(call, *request);
   OpenArray streams(call, call.reply);
-  for (size_t i = 0; i < places.size() && streams.has_room() && limit.has_room(); ++i) {
+  for (size_t i = 0; i < places.size() && streams.has_room(); ++i) {
     // As in Redis, a client that has waited gets the entries of one stream.
     if (has_waited && streams.size() > 0) break;
     const std::string_view key = call.arguments[request->first_key + i];
     if (places[i].is_new) {
-      RETURN_IF_ERROR(ReadNew(call, *request, key, &limit, &streams));
+      RETURN_IF_ERROR(ReadNew(call, *request, key, &streams));
     } else if (request->has_group) {
-      RETURN_IF_ERROR(ReadHistory(call, *request, key, places[i].after, &limit, &streams));
+      RETURN_IF_ERROR(ReadHistory(call, *request, key, places[i].after, &streams));
     } else {
-      RETURN_IF_ERROR(ReadPlain(call, key, places[i].after, &limit, &streams));
+      RETURN_IF_ERROR(ReadPlain(call, *request, key, places[i].after, &streams));
     }
   }
   if (streams.size() > 0) {
