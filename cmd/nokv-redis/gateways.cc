@@ -7,6 +7,7 @@
 #include "engine/base/random.h"
 #include "engine/base/retry.h"
 #include "gateway/backend/format_record.h"
+#include "gateway/cluster/context.h"
 #include "gateway/cluster/due_hash_search.h"
 #include "gateway/cluster/expired_keys.h"
 #include "gateway/cluster/gateway_list.h"
@@ -29,6 +30,7 @@ namespace nokv::redis {
 namespace {
 
 constexpr absl::Duration kPeriod = absl::Seconds(1);
+constexpr absl::Duration kNewcomerPeriod = absl::Milliseconds(100);
 constexpr absl::Duration kExpiryPeriod = absl::Milliseconds(200);
 constexpr absl::Duration kFirstListPause = absl::Milliseconds(10);
 constexpr absl::Duration kFirstListWaitMax = absl::Milliseconds(500);
@@ -57,7 +59,7 @@ class Gateways {
         host_(host),
         service_(host.membership.own().service),
         expired_(connection_.client(), connection_.executor()),
-        watch_(std::in_place, [this](const auto&) { return Look(); }),
+        watch_(std::in_place, [this](const auto&) { return LookIfDue(); }),
         expiry_watch_(std::in_place,
                       [this](const auto& is_stopping) { return ReportExpired(is_stopping); }),
         script_sweep_(std::in_place, [this](const auto&) { return SweepScripts(); }),
@@ -70,7 +72,7 @@ class Gateways {
     expiry_watch_.reset();
     watch_.reset();
     if (heartbeat_) heartbeat_->Leave();
-    if (has_list_) StoreShownLayout();
+    if (has_list_) StoreSeniority();
     if (list_) list_->Leave();
   }
 
@@ -84,16 +86,26 @@ class Gateways {
   }
 
  private:
+  // A new gateway holds its clients back until this one has found its record.
+  absl::Duration LookIfDue() {
+    const bool is_wanted = host_.peers.wants_list.exchange(false);
+    if (!is_wanted && SystemClock().MonotonicNanos() < next_look_nanos_) return kNewcomerPeriod;
+    const absl::Duration pause = Look();
+    next_look_nanos_ = SystemClock().MonotonicNanos() + cluster::Nanos(pause);
+    return std::min(pause, kNewcomerPeriod);
+  }
+
   // Returns the next pause. Other checks report a cluster that can't be reached.
   absl::Duration Look() {
     host_.impairment = command::ImpairmentOf(health_.faults());
     if (!list_ && !Begin()) return kPeriod;
     absl::StatusOr<std::vector<cluster::GatewayRecord>> others = list_->Meet();
+    host_.peers.lacks_space = absl::IsResourceExhausted(others.status());
     // Until the first list, commands can't write the newest format. So don't wait a whole period.
     if (!others.ok()) return has_list_ ? kPeriod : 5 * kFirstListPause;
     backend_.set_format_max(list_->CommonFormat());
     host_.peers.NoteScriptEpoch(list_->script_epoch());
-    host_.peers.NoteShownLayout(list_->ShownLayout(service_));
+    host_.peers.seniority.Merge(list_->Seniority(service_));
     sweeps_fields_ = std::ranges::none_of(*others, [this](const cluster::GatewayRecord& other) {
       return other.is_there && other.format_max >= backend::kFormatWithExpiringFields &&
              other.id < host_.peers.gateway_id;
@@ -103,22 +115,26 @@ class Gateways {
     for (const cluster::GatewayRecord& other : *others) {
       const absl::StatusOr<net::Address> address = net::ParseAddress(other.address);
       if (!address.ok()) continue;
+      const bool has_other_machine =
+          !other.machine.empty() && !machine_.empty() && other.machine != machine_;
       peers.push_back({.id = other.id,
                        .address = *address,
                        .token = other.token,
-                       .is_registered = other.is_there});
+                       .is_registered = other.is_there,
+                       .renewals = other.renewals,
+                       .is_elsewhere = has_other_machine && net::IsLoopbackIp(address->host)});
     }
     server_.SetPeers(std::move(peers), own_host_);
     has_list_ = true;
-    StoreShownLayout();
+    StoreSeniority();
     return kPeriod;
   }
 
   // A client can outlive all gateways. The next look corrects a failed or overwritten record.
-  void StoreShownLayout() {
-    const uint64_t shown = host_.peers.shown_layout;
-    if (shown != list_->ShownLayout(service_))
-      list_->StoreShownLayout(service_, shown).IgnoreError();
+  void StoreSeniority() {
+    std::string order = host_.peers.seniority.Encode();
+    if (order == list_->Seniority(service_)) return;
+    list_->StoreSeniority(service_, std::move(order)).IgnoreError();
   }
 
   absl::Duration SweepScripts() {
@@ -179,14 +195,13 @@ class Gateways {
   // Returns false if this gateway's own address isn't known yet.
   bool Begin() {
     net::Address own{.host = settings_.address.host, .port = server_.port()};
+    // The name of a PD whose container is down may not resolve.
+    for (const std::string& pd : net::SplitAddressList(settings_.cluster->pd_address)) {
+      if (machine_.empty()) machine_ = OwnAddressTowards(pd).value_or("");
+    }
     if (net::IsWildcard(own)) {
-      // The name of a PD whose container is down may not resolve.
-      std::optional<std::string> host;
-      for (const std::string& pd : net::SplitAddressList(settings_.cluster->pd_address)) {
-        if (!host) host = OwnAddressTowards(pd);
-      }
-      if (!host) return false;
-      own.host = *host;
+      if (machine_.empty()) return false;
+      own.host = machine_;
     }
     own_host_ = own.host;
     list_.emplace(connection_.client(), connection_.executor(), SystemClock(),
@@ -194,7 +209,8 @@ class Gateways {
                                          .address = net::ToText(own),
                                          .token = host_.peers.token,
                                          .format_max = backend::kNewestFormat,
-                                         .knows_users = true});
+                                         .knows_users = true,
+                                         .machine = machine_});
     own = settings_.advertised_address.value_or(own);
     heartbeat_.emplace(connection_.pd(), net::ToText(own), host_, readiness_, health_);
     return true;
@@ -211,6 +227,8 @@ class Gateways {
   const std::string service_;
   uint64_t swept_epoch_ = 1;  // No scripts of earlier epochs are left.
   std::string own_host_;      // Where the other gateways reach this one.
+  std::string machine_;       // See GatewayRecord.
+  uint64_t next_look_nanos_ = 0;
   std::optional<cluster::GatewayList> list_;
   std::optional<Heartbeat> heartbeat_;
   std::set<uint64_t> older_;  // The log has named these gateways.

@@ -96,12 +96,14 @@ daemon::AdminPages AdminPagesOf(const Metrics& metrics, const Dashboard& dashboa
                                 const std::atomic<bool>& is_stopping) {
   return {.metrics = [&metrics] { return daemon::ToPrometheusText(metrics); },
           .variables = [&metrics] { return metrics.ToJson(); },
-          .readiness =
-              [&service, &host, &is_stopping] {
-                if (is_stopping) return UnavailableError("the gateway is stopping");
-                const bool is_needed = service.serves_partly() && !host.may_be_worse_off;
-                return is_needed ? absl::OkStatus() : service.readiness();
-              },
+          .readiness = [&service, &host, &is_stopping]() -> absl::Status {
+            if (is_stopping) return UnavailableError("the gateway is stopping");
+            const bool is_needed = service.serves_partly() && !host.may_be_worse_off;
+            if (!is_needed) RETURN_IF_ERROR(service.readiness());
+            // With full disks it can't join, but clients need it to delete keys.
+            if (!host.peers.is_joining || host.peers.lacks_space) return absl::OkStatus();
+            return UnavailableError("starting: the gateway has not found the others yet");
+          },
           .details = [&service] { return service.watch.ToText(); },
           .variables_without_keys = [&metrics] { return metrics.ToJsonWithoutKeys(); },
           .site = [&dashboard](

@@ -30,6 +30,12 @@ void Outbox::Drop(uint64_t run) {
   });
 }
 
+bool Outbox::HasNews(uint64_t batch) const {
+  return std::ranges::any_of(messages_, [batch](const Sent& sent) {
+    return sent.batch == batch && sent.message.kind != Topic::kReadKey;
+  });
+}
+
 std::vector<Message> Outbox::Take(uint64_t batch) {
   std::vector<Message> messages = std::exchange(first_, {});
   if (!std::ranges::is_sorted(messages_, {}, &Sent::run)) {

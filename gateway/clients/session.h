@@ -72,7 +72,7 @@ enum class Endpoint : uint8_t { kData, kSentinel, kReplica };
 
 struct Session {
   // True if the client sleeps for as long as others decide. It is dropped if it stops sending.
-  bool is_blocked() const { return is_asleep && user_job == nullptr && !is_held_for_users; }
+  bool is_blocked() const { return is_asleep && user_job == nullptr && !is_held_for_start; }
 
   bool is_at_sentinel() const { return endpoint == Endpoint::kSentinel; }
 
@@ -124,8 +124,8 @@ struct Session {
 
   // For command/access/sessions.h.
   std::shared_ptr<UserJob> user_job;  // The slow part of its AUTH or ACL, or null.
-  bool is_held_for_users = false;     // It sleeps, because the gateway doesn't know the users yet.
-  bool has_waited_for_users = false;
+  bool is_held_for_start = false;     // It sleeps while Host::is_starting().
+  bool has_waited_for_start = false;
 
   bool is_subscriber = false;     // The client has subscriptions (subscriptions.h).
   size_t subscription_bytes = 0;  // The memory for its subscriptions.

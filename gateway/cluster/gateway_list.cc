@@ -24,8 +24,8 @@ std::string KeyOf(uint64_t id) {
 
 std::string FormatKeyOf(uint64_t id) { return KeyOf(id) + 'f'; }
 
-std::string LayoutKeyOf(const std::string& service) {
-  return SpaceOfGateways() + "layout of " + service;
+std::string SeniorityKeyOf(const std::string& service) {
+  return SpaceOfGateways() + "seniority of " + service;
 }
 
 // Returns nullopt if this program can't read the record.
@@ -44,26 +44,28 @@ std::optional<GatewayRecord> Decode(const client::Row& row) {
 
 std::string GatewayList::FlushKey() { return SpaceOfGateways() + "flush"; }
 
-uint64_t GatewayList::ShownLayout(const std::string& service) const {
-  const auto found = layouts_.find(LayoutKeyOf(service));
-  return found == layouts_.end() ? 0 : found->second;
+std::string GatewayList::Seniority(const std::string& service) const {
+  const auto found = seniorities_.find(SeniorityKeyOf(service));
+  return found == seniorities_.end() ? "" : found->second;
 }
 
-absl::Status GatewayList::StoreShownLayout(const std::string& service, uint64_t layout) {
-  client::WriteRequest request{.key = LayoutKeyOf(service), .timeout = kRecordTimeout};
-  PutFixed(request.value, layout);
-  return client_.Write(std::move(request)).status();
+absl::Status GatewayList::StoreSeniority(const std::string& service, std::string order) {
+  return client_
+      .Write({.key = SeniorityKeyOf(service), .value = std::move(order), .timeout = kRecordTimeout})
+      .status();
 }
 
-absl::Status GatewayList::Renew(mvcc::Timestamp now) {
+absl::Status GatewayList::Renew() {
   const uint64_t now_nanos = clock_.MonotonicNanos();
   if (renewed_nanos_ != 0 && now_nanos < renewed_nanos_ + Nanos(kRenewal)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kRecordTimeout));
   const auto lease_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(kLease));
   // Write the format first. A record without it would look like that of an older gateway.
   RETURN_IF_ERROR(client_
                       .Write({.key = FormatKeyOf(own_.id),
                               .value = std::string{static_cast<char>(own_.format_max),
-                                                   static_cast<char>(own_.knows_users ? 1 : 0)},
+                                                   static_cast<char>(own_.knows_users ? 1 : 0)} +
+                                       own_.machine,
                               .expiry_ms = now.millis() + lease_ms,
                               .timeout = kRecordTimeout})
                       .status());
@@ -78,8 +80,9 @@ absl::Status GatewayList::Renew(mvcc::Timestamp now) {
 }
 
 absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
+  // Read after the write. Then of two gateways that start together, at least one finds the other.
+  RETURN_IF_ERROR(Renew());
   ASSIGN_OR_RETURN(const mvcc::Timestamp now, client_.GetTimestamp(kRecordTimeout));
-  RETURN_IF_ERROR(Renew(now));
   ASSIGN_OR_RETURN(const client::ScanPage page,
                    client_.Scan({.start = SpaceOfGateways(),
                                  .end = {backend::kSystemByte, backend::kGatewaySpace + 1},
@@ -87,12 +90,10 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
                                  .rows_max = 2 * kGatewaysMax,
                                  .timeout = kRecordTimeout}));
   const uint64_t now_nanos = clock_.MonotonicNanos();
-  layouts_.clear();
+  seniorities_.clear();
   for (const client::Row& row : page.rows) {
     if (row.key == FlushKey()) script_epoch_ = row.value.commit.bits();
-    if (row.key.starts_with(LayoutKeyOf("")) && row.value.bytes.size() == sizeof(uint64_t)) {
-      layouts_[row.key] = LoadFixed<uint64_t>(row.value.bytes.data());
-    }
+    if (row.key.starts_with(SeniorityKeyOf(""))) seniorities_[row.key] = row.value.bytes;
   }
   for (auto& [id, known] : known_) known.record.is_there = false;
   for (size_t i = 0; i < page.rows.size(); ++i) {
@@ -100,12 +101,18 @@ absl::StatusOr<std::vector<GatewayRecord>> GatewayList::Meet() {
     if (!record || record->id == own_.id) continue;
     const uint64_t id = record->id;
     if (i + 1 < page.rows.size() && page.rows[i + 1].key == FormatKeyOf(id)) {
-      Decoder decoder(page.rows[i + 1].value.bytes);
+      const std::string& format = page.rows[i + 1].value.bytes;
+      Decoder decoder(format);
       uint8_t byte = 0;
       if (decoder.Fixed(&byte)) record->format_max = byte;
       record->knows_users = decoder.Fixed(&byte) && (byte & 1) != 0;
+      if (format.size() > 2) record->machine = format.substr(2);
     }
-    known_[id] = {.record = *std::move(record), .seen_nanos = now_nanos};
+    const mvcc::Timestamp written = page.rows[i].value.commit;
+    if (const auto known = known_.find(id); known != known_.end()) {
+      record->renewals = known->second.record.renewals + (known->second.written == written ? 0 : 1);
+    }
+    known_[id] = {.record = *std::move(record), .seen_nanos = now_nanos, .written = written};
   }
   std::vector<GatewayRecord> others;
   for (auto known = known_.begin(); known != known_.end();) {

@@ -5,10 +5,11 @@
 // For stores and PD these are ordinary keys, so all of their versions support this.
 //
 //   record = FF 'm' id -> 1 token address        id: 8 bytes; token: kTokenBytes
-//   format = FF 'm' id 'f' -> version:u8 flags:u8   the newest format of Redis data that it reads
+//   format = FF 'm' id 'f' -> version:u8 flags:u8 machine
+//   version                                      the newest format of Redis data that it reads
 //   flags  = 1 if it checks the stored users     older gateways neither write nor read this byte
 //   flush  = FF 'm' "flush" -> nothing           its commit timestamp is the epoch of the scripts
-//   layout = FF 'm' "layout of " name -> u64     see command/referrals.h; by --sentinel-name
+//   order  = FF 'm' "seniority of " name -> text see command/host/seniority.h; by --sentinel-name
 //
 // A gateway without a record of its format reads format 3. Such gateways ignore these records.
 //
@@ -38,6 +39,8 @@ struct GatewayRecord {
   bool is_there = true;  // False: the record vanished less than kLease ago.
   int format_max = backend::kFormatWithJournals;  // The newest format of Redis data that it reads.
   bool knows_users = false;
+  std::string machine = {};  // The IP address from which it reaches PD; empty if that is unknown.
+  uint64_t renewals = 0;     // How often the reader of the list has found the record renewed.
 
   bool operator==(const GatewayRecord&) const = default;
 };
@@ -67,10 +70,10 @@ class GatewayList {
 
   static std::string FlushKey();
 
-  // Returns the record as of the last Meet(), or 0.
-  uint64_t ShownLayout(const std::string& service) const;
+  // Returns the record as of the last Meet(), or nothing.
+  std::string Seniority(const std::string& service) const;
 
-  absl::Status StoreShownLayout(const std::string& service, uint64_t layout);
+  absl::Status StoreSeniority(const std::string& service, std::string order);
 
   // Removes this gateway's records.
   void Leave();
@@ -79,9 +82,10 @@ class GatewayList {
   struct Known {
     GatewayRecord record;
     uint64_t seen_nanos = 0;
+    mvcc::Timestamp written = {};
   };
 
-  absl::Status Renew(mvcc::Timestamp now);
+  absl::Status Renew();
 
   client::BlockingClient client_;
   Clock& clock_;
@@ -89,7 +93,7 @@ class GatewayList {
   uint64_t renewed_nanos_ = 0;  // 0: never.
   std::map<uint64_t, Known> known_;
   uint64_t script_epoch_ = 1;
-  std::map<std::string, uint64_t> layouts_;  // By key.
+  std::map<std::string, std::string> seniorities_;  // By key.
 };
 
 }  // namespace nokv::cluster

@@ -10,7 +10,8 @@ GatewayRecord RecordOf(uint64_t id) {
   return {.id = id,
           .address = "10.0.0." + std::to_string(id) + ":6380",
           .token = std::string(GatewayList::kTokenBytes, static_cast<char>('a' + id)),
-          .knows_users = id % 2 == 0};
+          .knows_users = id % 2 == 0,
+          .machine = "10.0.0." + std::to_string(id)};
 }
 
 struct Gateways {
@@ -41,9 +42,10 @@ TEST_CASE("a gateway that renews its record stays, and one that is killed vanish
   Gateways gateways;
   GatewayList first = gateways.Make(1);
   GatewayList second = gateways.Make(2);
-  for (int i = 0; i < 10; ++i) {
+  for (GatewayRecord renewed = RecordOf(2); renewed.renewals < 10; ++renewed.renewals) {
     CHECK(second.Meet().ok());
-    CHECK(*first.Meet() == Records{RecordOf(2)});
+    CHECK(*first.Meet() == Records{renewed});
+    CHECK(*first.Meet() == Records{renewed});
     gateways.world.time.SleepFor(GatewayList::kRenewal);
   }
   gateways.world.time.SleepFor(GatewayList::kLease);

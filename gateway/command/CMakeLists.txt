@@ -4,7 +4,7 @@ nokv_library(gateway_command
     arguments.cc basic_family.cc blocking.cc dispatch.cc elements.cc host.cc key_events.cc
     key_specs.cc key_traffic.cc memory_budget.cc objects.cc pop_request.cc referrals.cc
     scan_options.cc shown_words.cc strings.cc table.cc trace.cc write_check.cc key_usage.cc
-    endpoints.cc
+    endpoints.cc host/seniority.cc
     access/acl_commands.cc access/acl_family.cc access/checks.cc access/command_catalog.cc
     access/sessions.cc access/user_commands.cc
     admin/argument_syntax.cc admin/command_commands.cc admin/command_tips.cc admin/docs_command.cc

@@ -34,6 +34,9 @@ struct Host {
   // Uses the monotonic clock, because the wall clock may be set back.
   uint64_t now_ms() const { return clock.MonotonicNanos() / 1'000'000; }
 
+  // Returns true while the gateway doesn't know the users yet, or joins the other gateways.
+  bool is_starting() const { return !access.knows_users() || peers.is_joining; }
+
   // Returns true if commands must add the keys that they change to the outbox.
   bool notes_changes() const { return messages.tracking.is_on() || peers.track_keys; }
 

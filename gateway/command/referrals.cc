@@ -2,10 +2,7 @@
 
 #include "gateway/backend/key_encoding.h"
 #include "gateway/command/host.h"
-#include "gateway/script/sha1.h"
 #include "lib/net/socket/address.h"
-
-#include <algorithm>
 
 namespace nokv::command {
 namespace {
@@ -37,22 +34,6 @@ bool Refer(Call& call, const Shard& shard, int slot) {
   return is_news;
 }
 
-// Returns the smallest range that contains both.
-SlotRange SpanOfSlots(SlotRange a, SlotRange b) {
-  if (a.start == a.end) return b;
-  if (b.start == b.end) return a;
-  return {.start = std::min(a.start, b.start), .end = std::max(a.end, b.end)};
-}
-
-// The result is stored, and is sent as a positive integer.
-uint64_t LayoutOf(const GatewayMembership& membership) {
-  std::string addresses;
-  for (const Shard& shard : membership.shards()) {
-    addresses += fmt::format("{} {} ", shard.gateway.host, shard.gateway.port);
-  }
-  return std::stoull("1" + script::Sha1Hex(addresses).substr(0, 15), nullptr, 16);
-}
-
 }  // namespace
 
 std::string HostFor(const Call& call, const GatewayCard& gateway) {
@@ -72,24 +53,23 @@ std::string RedirectionOf(Call& call, const Command& command) {
   return fmt::format("MOVED {} {}:{}", slot, HostFor(call, shard.gateway), shard.gateway.port);
 }
 
-SlotRange SlotsToCount(const Call& call) {
-  SlotRange slots = call.host.membership.OwnSlots();
-  for (const Shard& shard : call.host.membership.shards()) {
-    const Referral* const referral = FindReferral(call.session, shard);
-    const bool may_be_unknown = referral != nullptr
-                                    ? referral->slot < 0
-                                    : shard.since_version > call.session.membership_version;
-    if (may_be_unknown) slots = SpanOfSlots(slots, shard.slots);
+Seniority::Addresses AddressesWithSlots(const GatewayMembership& membership) {
+  Seniority::Addresses addresses;
+  for (const Shard& shard : membership.shards()) {
+    addresses.push_back(fmt::format("{}:{}", shard.gateway.host, shard.gateway.port));
   }
-  return slots;
+  return addresses;
 }
 
-void NoteLayoutIsShown(Host& host) { host.peers.NoteShownLayout(LayoutOf(host.membership)); }
+void NoteLayoutIsShown(Host& host) {
+  host.peers.seniority.NoteShown(AddressesWithSlots(host.membership));
+}
 
-SlotRange SlotsToList(const Host& host) {
-  const SlotRange own = host.membership.OwnSlots();
-  const bool is_known_to_all = host.peers.shown_layout == LayoutOf(host.membership);
-  return is_known_to_all && own != SlotRange() ? own : SlotRange{0, backend::kSlots};
+bool ListsKeys(const Host& host) {
+  if (!host.is_in_cluster_mode()) return true;
+  const GatewayMembership& membership = host.membership;
+  const size_t senior = host.peers.seniority.FindSenior(AddressesWithSlots(membership));
+  return membership.shards()[senior].gateway.HasAddressOf(membership.own());
 }
 
 }  // namespace nokv::command

@@ -1,18 +1,19 @@
-// Decides when a client is sent to another gateway, and which keys it gets listed in cluster mode.
+// Decides when a client is sent to another gateway, and which one lists the keys in cluster mode.
 //
 // Clients read the slots again only after an error. So a connection that is older than another
 // gateway gets MOVED for one slot of that gateway.
 //
-// A client scans the gateways of the *layout* that it has once read: a list of addresses, from
-// which the slots follow. It may keep that layout for ever, and a new connection doesn't tell which
-// one it has. So the gateways remember the hash of the layout that they have shown to clients, or
-// that they have shown several (PeerState::shown_layout).
+// A client sends SCAN, KEYS and DBSIZE to the gateways of the slots that it has once read, and
+// combines the replies. It may keep these slots for ever, and a new connection doesn't tell which
+// ones it has. So the gateways can't divide the keys. The one at the longest-known address
+// (host/seniority.h) lists and counts all of them, and the others none.
 //
 // Thread-safety: as Call.
 #pragma once
 
 #include "gateway/command/command.h"
 #include "gateway/command/host/gateway_membership.h"
+#include "gateway/command/host/seniority.h"
 
 #include <cstdint>
 #include <string>
@@ -26,15 +27,13 @@ std::string HostFor(const Call& call, const GatewayCard& gateway);
 // Returns the error MOVED if the command must not run here, or else nothing. Only for cluster mode.
 std::string RedirectionOf(Call& call, const Command& command);
 
+// Returns the addresses of the gateways that have slots, in the order of the slots.
+Seniority::Addresses AddressesWithSlots(const GatewayMembership& membership);
+
 // Call this before telling a client the slots.
 void NoteLayoutIsShown(Host& host);
 
-// Returns the slots for SCAN and KEYS in cluster mode: the gateway's own ones if no client can have
-// another layout, and otherwise all.
-SlotRange SlotsToList(const Host& host);
-
-// Returns the slots for DBSIZE in cluster mode. Clients add up the replies, so these are the own
-// slots, and those of the gateways that this connection seems not to know.
-SlotRange SlotsToCount(const Call& call);
+// True if SCAN, KEYS and DBSIZE see the keys at this gateway.
+bool ListsKeys(const Host& host);
 
 }  // namespace nokv::command

@@ -4,7 +4,7 @@ nokv_library(gateway_server
     connection.cc delivery.cc followers.cc invalidations.cc peer_links.cc reply_sender.cc server.cc
     shared_calls.cc socket_calls.cc transfers.cc wakeups.cc exports.cc rdb_file.cc key_polls.cc
     tls/admission.cc tls/handshakes.cc tls/tls_filter.cc ports.cc
-    field_sweep.cc
+    field_sweep.cc receipts.cc
     buffer_turns.cc client_memory.cc memory_plan.cc rdb_stream.cc users/user_work.cc
   DEPS nokv::gateway_command nokv::resp nokv::base nokv::sign_in nokv::tls nokv::users nokv::vfs
     PkgConfig::URING nokv::socket)

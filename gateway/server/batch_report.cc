@@ -1,9 +1,11 @@
-// Adds the commands of a finished batch to INFO, SLOWLOG, LATENCY and MONITOR.
+// Completes the replies of a finished batch, and adds its commands to INFO, SLOWLOG, LATENCY and
+// MONITOR.
 #include "gateway/command/handlers.h"
 #include "gateway/command/shown_words.h"
 #include "gateway/command/write_check.h"
 #include "gateway/server/client_batch.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::server {
@@ -35,6 +37,24 @@ void ClientBatch::CountReplies(uint64_t batch_nanos) {
     if (entry.nanos >= slow_nanos || entry.trace) NoteSlow(entry);
   }
   statistics.reply_nanos.Observe(batch_nanos, answered);
+}
+
+bool ClientBatch::HasPublished(const Entry& entry) {
+  const command::Handler handler = entry.command == nullptr ? nullptr : entry.command->handler;
+  return (handler == command::PublishToChannel || handler == command::PublishToShardChannel) &&
+         entry.reply_bytes > 0 && entry.session->output[entry.reply_offset] == ':';
+}
+
+bool ClientBatch::HasPublished() const {
+  return std::ranges::any_of(entries_, [](const Entry& entry) { return HasPublished(entry); });
+}
+
+void ClientBatch::FailPublishing(const absl::Status& cause) {
+  std::string reply;
+  resp::Writer(&reply, resp::Protocol::kResp2).Error(DescribeFailure(cause));
+  for (size_t i = 0; i < entries_.size(); ++i) {
+    if (HasPublished(entries_[i])) ReplaceReply(i, reply);
+  }
 }
 
 // Adds the command to SLOWLOG and LATENCY if it was slow. SLOWLOG also gets the slow commands that

@@ -161,21 +161,46 @@ void Server::FinishBatches() {
     MutexLock lock(mutex_);
     done.swap(done_);
   }
-  for (OpenBatch* const batch : done) FinishBatch(*batch);
+  for (OpenBatch* const batch : done) {
+    SendNews(*batch);
+    batch->request.number == 0 ? FinishBatch(*batch) : unconfirmed_.push_back(batch);
+  }
+  if (!unconfirmed_.empty()) FinishConfirmedBatches();
   if (!backend_.may_overlap()) return;
   NoteFirstTracking();
   SendFinalReplies();
 }
 
+// Finishes the batches that have waited long enough for the other gateways. Only PUBLISH fails if
+// one may lack the news: other commands have changed data, and their clients need their replies.
+void Server::FinishConfirmedBatches() {
+  const uint64_t now_ms = host_.now_ms();
+  for (OpenBatch* const batch : std::exchange(unconfirmed_, {})) {
+    const Receipts::Outcome outcome = receipts_.OutcomeOf(batch->request, now_ms);
+    if (outcome == Receipts::Outcome::kPending) {
+      unconfirmed_.push_back(batch);
+      continue;
+    }
+    if (outcome == Receipts::Outcome::kInDoubt) {
+      batch->commands.FailPublishing(
+          absl::UnknownError("another gateway has not confirmed the message, and may miss it"));
+    } else if (batch->commands.HasPublished()) {
+      promised_ = std::max(promised_, batch->request.number);
+    }
+    FinishBatch(*batch);
+  }
+}
+
 // A client that gets no reply sends the command again. So replies don't wait for a later command
-// that takes long.
+// that takes long, unless they would overtake their invalidations and messages.
 void Server::SendFinalReplies() {
   const uint64_t now_nanos = host_.clock.MonotonicNanos();
   if (now_nanos < final_replies_nanos_ + kLongBatchNanos) return;
   final_replies_nanos_ = now_nanos;
   for (const std::unique_ptr<OpenBatch>& batch : open_) {
     if (now_nanos < batch->started_nanos + kLongBatchNanos) break;
-    if (batch->clients.size() != 1) continue;
+    if (batch->clients.size() != 1 || batch->request.number != 0) continue;
+    if (host_.messages.outbox.HasNews(batch->commands.id())) continue;
     connections_.at(batch->clients[0])->FlushUpTo(batch->commands.final_bytes());
   }
 }
@@ -190,14 +215,11 @@ void Server::FinishBatch(OpenBatch& batch) {
   for (const command::WaitedKey& key : commands.TakeUnsettled()) key_polls_.ReadAgain(key);
   const Wakeups::Woken woken = wakeups_.WakeAfterBatch(batch.clients, now_nanos);
 
-  TellFollowers();
   SendReplies(batch, now_nanos);
   RequeueClients(batch, woken, now_nanos);
 
   if (!host_.clients.killed.empty()) DropKilledClients();
   if (exports_.saves().has_requests()) BeginExports(batch);
-  if (!read_expiries_.empty()) EndExpiredReads();
-  DeliverMessages(commands.id(), batch.started_nanos);
   if (held_bytes_ > options_.clients_bytes_max) LimitHeldBytes();
   CloseBatch(batch);
 
@@ -232,6 +254,7 @@ void Server::CloseBatch(OpenBatch& batch) {
   open_bytes_ -= std::exchange(batch.bytes, 0);
   if (batch.poll_group) key_polls_.End(*batch.poll_group);
   batch.poll_group.reset();
+  batch.request = {};
   if (!backend_.may_overlap()) arena_.Clear();
   std::unique_ptr<OpenBatch> ended = std::move(*batch.place);
   open_.erase(batch.place);

@@ -167,8 +167,8 @@ void ClientBatch::NameBlockKeys(size_t index, std::vector<backend::KeyUse>* keys
 absl::Status ClientBatch::Run(size_t index, backend::Keyspace& keyspace) {
   Entry& entry = entries_[index];
   if (IsPoll(entry)) return Poll(keyspace);
-  if (!host_.access.knows_users() && !entry.has_run && !entry.session->postpones) {
-    command::HoldForUsers(host_, *entry.session, entry.named,
+  if (host_.is_starting() && !entry.has_run && !entry.session->postpones) {
+    command::HoldForStart(host_, *entry.session, entry.named,
                           std::span(words_).subspan(entry.first_word, entry.words));
   }
   if (Postpones(entry)) return absl::OkStatus();

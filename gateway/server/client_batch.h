@@ -72,6 +72,12 @@ class ClientBatch final : public backend::CommandBatch {
   // After SettleWaits(): the polled keys that may have something for a client that still sleeps.
   std::vector<command::WaitedKey> TakeUnsettled() { return std::exchange(unsettled_, {}); }
 
+  // True if a PUBLISH or SPUBLISH outside of blocks and scripts has succeeded.
+  bool HasPublished() const;
+
+  // Replaces the replies of these commands by an error.
+  void FailPublishing(const absl::Status& cause);
+
   // How many slow commands of MULTI blocks and scripts are kept for SLOWLOG.
   size_t slow_commands() const { return slow_commands_; }
 
@@ -169,6 +175,8 @@ class ClientBatch final : public backend::CommandBatch {
   };
 
   static bool IsExec(const command::Command* command);
+
+  static bool HasPublished(const Entry& entry);
 
   // Returns the database that is selected after a command of a MULTI block.
   static int DatabaseAfter(const command::QueuedCommand& queued, int database);

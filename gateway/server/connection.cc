@@ -108,6 +108,15 @@ bool Connection::ReadAhead() {
   return may_read_ && !is_broken_;
 }
 
+size_t Connection::DiscardInput() {
+  while (ReadAhead()) {
+  }
+  const size_t bytes = end_ - begin_;
+  begin_ = end_ = 0;
+  has_unparsed_commands_ = false;
+  return bytes;
+}
+
 void Connection::ReadIntoArena(backend::Arena& arena) {
   const size_t buffered = end_ - begin_;
   char* const room = arena.Reserve(buffered + kReadBytes);

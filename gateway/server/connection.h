@@ -94,6 +94,9 @@ class Connection {
   // socket may have more.
   bool ReadAhead();
 
+  // Reads and drops all input, outside of a batch. Returns its size.
+  size_t DiscardInput();
+
   // True if much input is read that has not run.
   bool has_large_input() const { return end_ - begin_ >= kLargeInputBytes; }
 

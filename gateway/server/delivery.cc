@@ -6,6 +6,7 @@
 #include "gateway/resp/writer.h"
 #include "gateway/server/server.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace nokv::server {
@@ -36,16 +37,38 @@ std::string Encode(const command::Message& message, const command::Receivers& re
 
 }  // namespace
 
+// Sends the messages and invalidations of a batch that is done. Call this before its replies are
+// sent: a client that has a reply must not find an old value in its cache. The batch's own clients
+// get both together, the reply first, as from Redis.
+void Server::SendNews(OpenBatch& batch) {
+  const bool has_subscribed =
+      TellFollowers() && std::ranges::any_of(batch.clients, [this](uint64_t id) {
+        return connections_.at(id)->session().is_subscriber;
+      });
+  if (!read_expiries_.empty()) EndExpiredReads();
+  const Shared shared = DeliverMessages(batch.commands.id(), batch.started_nanos);
+  if (shared.has_messages || shared.has_changes || has_subscribed) {
+    const Receipts::Request request = RequestReceipts();
+    if (shared.has_messages && !batch.commands.HasPublished()) promised_ = request.number;
+    // Without overlapping batches, the loop would read no confirmation meanwhile.
+    if (backend_.may_overlap() && !batch.clients.empty()) batch.request = request;
+  }
+}
+
 // Delivers the messages of a batch that began at `since_nanos`, and those that belong to none.
-void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
+Server::Shared Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
+  Shared shared;
   if (host_.messages.outbox.empty() && reached_.empty() && !host_.messages.tracking.is_full())
-    return;
+    return shared;
   const std::vector<command::Message> messages = host_.messages.outbox.Take(batch);
   for (const command::Message& message : messages) {
     if (static_cast<size_t>(message.kind) >= command::kTopicKinds) {
       if (host_.messages.tracking.is_on()) TrackKey(message, since_nanos);
+      shared.has_changes |=
+          host_.peers.track_keys && message.kind != Topic::kReadKey && !message.is_from_peer;
       continue;
     }
+    shared.has_messages |= !message.is_from_peer;
     if (!followers_.empty() && !message.is_from_peer) {
       const std::string bytes = Encode(message, {});
       const std::vector<uint64_t> followers = followers_;  // Deliver() may change the original.
@@ -65,6 +88,7 @@ void Server::DeliverMessages(uint64_t batch, uint64_t since_nanos) {
     found->second->is_reached = false;
     SendMessages(client, *found->second);
   }
+  return shared;
 }
 
 void Server::DeliverTo(const command::Subscriptions& subscriptions,
@@ -80,7 +104,20 @@ void Server::DeliverTo(const command::Subscriptions& subscriptions,
 void Server::HandlePeers() {
   has_peer_events_ = false;
   peers_.Handle();
+  if (peers_.TakeGap()) DropSubscribers();
   DeliverMessages();
+  peers_.Confirm();
+}
+
+// A Redis client learns only from the end of its connection that it has missed messages.
+void Server::DropSubscribers() {
+  for (const auto& [id, connection] : connections_) {
+    const command::Session& session = connection->session();
+    if (!session.is_subscriber || session.is_at_sentinel()) continue;
+    connection->Break("it has missed messages while the link to another gateway was broken");
+    host_.clients.killed.push_back(id);
+  }
+  DropKilledClients();
 }
 
 void Server::Deliver(uint64_t client, std::string_view push) {

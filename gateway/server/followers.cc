@@ -1,10 +1,10 @@
 // The part of Server that sends messages to the other gateways of the cluster.
 //
 // These gateways are *followers* (peer_links.h). A follower is a client that gets all messages of
-// this gateway, and the number of subscribers that each name has here. New numbers are sent before
-// the reply to SUBSCRIBE. So when a client has this reply, usually all gateways count it. A gateway
-// counts the subscribers of another one only while that one follows it. So each subscriber in the
-// reply to PUBLISH gets the message, unless a connection breaks.
+// this gateway, and the number of subscribers that each name has here. The reply to SUBSCRIBE
+// waits until the followers have confirmed the new numbers (receipts.h). A gateway counts the
+// subscribers of another one only while that one follows it.
+#include "gateway/command/referrals.h"
 #include "gateway/resp/writer.h"
 #include "gateway/server/server.h"
 
@@ -26,11 +26,11 @@ void PutSubscribers(const command::Subscriptions& subscriptions,
   writer.BulkInteger(static_cast<int64_t>(subscriptions.OwnSubscribersOf(name)));
 }
 
-void PutNumber(std::string_view name, uint32_t number, std::string* out) {
+void PutNumber(std::string_view name, uint64_t number, std::string* out) {
   resp::Writer writer(out, resp::Protocol::kResp2);
   writer.Array(2);
   writer.Bulk(name);
-  writer.BulkInteger(number);
+  writer.BulkInteger(static_cast<int64_t>(number));
 }
 
 }  // namespace
@@ -46,6 +46,9 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   host_.statistics.followers.Add();
   host_.messages.subscriptions.SetIsFollower(connection.session().gateway_id, true);
   host_.peers.followers.insert(connection.session().gateway_id);
+  if (!host_.peers.versions.contains(connection.session().gateway_id))
+    host_.peers.wants_list = true;
+  receipts_.AddFollower({.gateway = connection.session().gateway_id, .client = client});
   told_versions_.reset();
   host_.messages.subscriptions.set_notes_changes(true);
   std::string& output = connection.session().output;
@@ -55,11 +58,13 @@ void Server::AddFollower(uint64_t client, Connection& connection) {
   for (const command::Subscriptions::Name& name : host_.messages.subscriptions.OwnNames()) {
     PutSubscribers(host_.messages.subscriptions, name, &output);
   }
+  PutNumber("promised", promised_, &output);
 }
 
 void Server::RemoveFollower(uint64_t client) {
   host_.statistics.followers.Subtract(std::erase(followers_, client));
   const uint64_t gateway = connections_.at(client)->session().gateway_id;
+  receipts_.RemoveFollower({.gateway = gateway, .client = client}, host_.now_ms());
   // The gateway may have connected again before its old connection was closed.
   const bool is_follower =
       std::any_of(followers_.begin(), followers_.end(), [&](const uint64_t other) {
@@ -91,33 +96,47 @@ bool Server::HaveEnded(uint64_t before_nanos) const {
 }
 
 // Sends the followers the numbers of subscribers and the wanted events that have changed since the
-// last call.
-void Server::TellFollowers() {
+// last call. Returns true if a number has changed.
+bool Server::TellFollowers() {
   const bool notes = NotesChangesForPeers();
-  if (followers_.empty()) return;
+  if (followers_.empty()) return false;
   TellVersions();
   std::string news;
   const uint32_t wanted = WantedClasses();
   if (std::exchange(told_event_classes_, wanted) != wanted) PutNumber("events", wanted, &news);
   if (std::exchange(told_notes_, notes) != notes) PutNumber("notes", notes ? 1 : 0, &news);
-  for (const command::Subscriptions::Name& name : host_.messages.subscriptions.TakeChanges()) {
+  const std::vector<command::Subscriptions::Name> names =
+      host_.messages.subscriptions.TakeChanges();
+  for (const command::Subscriptions::Name& name : names) {
     PutSubscribers(host_.messages.subscriptions, name, &news);
   }
   SendToFollowers(news);
+  return !names.empty();
+}
+
+Receipts::Request Server::RequestReceipts() {
+  const Receipts::Request request = receipts_.NewRequest(host_.now_ms());
+  std::string news;
+  PutNumber("confirm", request.number, &news);
+  SendToFollowers(news);
+  return request;
 }
 
 void Server::TellVersions() {
   if (followers_.empty()) return;
   const uint64_t users = host_.access.knows_users() ? host_.access.user_set->version() : 0;
   const std::array numbers = {users, host_.peers.script_epoch.load(),
-                              host_.peers.shown_layout.load()};
+                              host_.peers.seniority.version()};
   if (std::exchange(told_versions_, numbers) == numbers) return;
   std::string news;
   resp::Writer writer(&news, resp::Protocol::kResp2);
-  writer.Array(2 + numbers.size());
+  writer.Array(6);
   writer.Bulk("versions");
   writer.Bulk(host_.membership.own().service);
-  for (const uint64_t number : numbers) writer.BulkInteger(static_cast<int64_t>(number));
+  writer.BulkInteger(static_cast<int64_t>(numbers[0]));
+  writer.BulkInteger(static_cast<int64_t>(numbers[1]));
+  writer.BulkInteger(1);  // Makes older gateways list all keys, so that clients miss none.
+  writer.Bulk(host_.peers.seniority.Encode());
   SendToFollowers(news);
 }
 
@@ -127,6 +146,11 @@ void Server::Announce() {
   const bool was_cut_off = host_.membership.is_cut_off();
   host_.membership.NoteFaults(host_.impairment);
   SendToFollowers(announcer_.Announce(now_ms));
+  peers_.Judge();
+  // A new gateway must first have the order of the others.
+  if (host_.is_in_cluster_mode() && !host_.peers.is_joining) {
+    host_.peers.seniority.NoteServing(command::AddressesWithSlots(host_.membership));
+  }
   host_.may_be_worse_off = host_.membership.MayBeWorseOff();
   for (const command::Message& event : announcer_.events()) {
     DeliverTo(host_.messages.sentinel_subscriptions, event);
@@ -149,6 +173,8 @@ void Server::SendToFollowers(std::string_view news) {
   if (news.empty()) return;
   for (const uint64_t client : followers_) {
     Connection& connection = *connections_.at(client);
+    // Deliver() skips such a client, so it must not get a request to confirm that.
+    if (connection.session().closes_after_reply) continue;
     connection.session().output += news;
     if (!connection.is_in_batch) connection.Flush();
     // DeliverMessages() disconnects followers that are too slow.

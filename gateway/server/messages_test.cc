@@ -17,6 +17,26 @@ std::string Subscribed(const std::string& word, const std::string& name, int cou
                      name, count);
 }
 
+std::string ReceiveLine(Peer& client) {
+  std::string line;
+  while (!line.ends_with('\n')) {
+    const std::string byte = client.Receive(1);
+    REQUIRE_FALSE(byte.empty());
+    line += byte;
+  }
+  return line;
+}
+
+// Publishes until the reply begins with `start`.
+void PublishUntil(Peer& client, std::string_view start) {
+  for (int i = 0; i < 2000; ++i) {
+    client.Send("PUBLISH c x\r\n");
+    if (ReceiveLine(client).starts_with(start)) return;
+    SystemClock().SleepFor(absl::Milliseconds(10));
+  }
+  FAIL("no reply to PUBLISH begins with " << start);
+}
+
 // Repeats the command until the reply is as expected.
 void AskUntil(Peer& client, const std::string& command, const std::string& reply) {
   for (int i = 0; i < 10'000; ++i) {
@@ -93,7 +113,7 @@ TEST_CASE("messages reach the subscribers at another gateway, and they are count
   }
 }
 
-TEST_CASE("subscribers at a gateway that doesn't get the messages yet don't count", "[server]") {
+TEST_CASE("PUBLISH fails while a live gateway doesn't get the messages", "[server]") {
   Fixture first;
   Fixture second;
   first.host.peers.gateway_id = 1;
@@ -113,10 +133,11 @@ TEST_CASE("subscribers at a gateway that doesn't get the messages yet don't coun
   reply = Array({"message", "w", "x"});
   CHECK(witness.Receive(reply.size()) == reply);  // So the number of subscribers has arrived too.
   Peer sender(first.port());
-  CHECK(sender.Ask("PUBLISH c lost\r\n", 4) == ":0\r\n");
+  AskUntil(sender, "PUBSUB NUMSUB c\r\n", "*2\r\n$1\r\nc\r\n:0\r\n");
+  PublishUntil(sender, "-TRYAGAIN NoKV: not published: the gateway at 127.0.0.1:");
 
   second.server->SetPeers({{.id = 1, .address = {"127.0.0.1", first.port()}, .token = kPeerToken}});
-  AskUntil(sender, "PUBLISH c x\r\n", ":1\r\n");
+  PublishUntil(sender, ":1");
   reply = Array({"message", "c", "x"});
   CHECK(subscriber.Receive(reply.size()) == reply);
 }
@@ -132,6 +153,70 @@ TEST_CASE("the subscribers of a gateway that is gone don't count", "[server]") {
   pair.second.server.reset();
   AskUntil(sender, "PUBLISH c x\r\n", ":0\r\n");
   pair.first.AwaitLog("no connection to the gateway at 127.0.0.1:");
+}
+
+TEST_CASE("a gateway whose address refuses is dead, unless it renews its record", "[server]") {
+  Fixture fixture;
+  fixture.host.peers.gateway_id = 1;
+  PeerGateway other{.id = 2, .address = {"127.0.0.1", fixture.port()}, .token = "another one"};
+  fixture.host.peers.is_joining = true;
+  fixture.server->SetPeers({other});
+  Peer sender(fixture.port());
+  CHECK(sender.Ask("PUBLISH c x\r\n", 4) == ":0\r\n");
+  other.renewals = 2;
+  fixture.server->SetPeers({other});
+  PublishUntil(sender, "-TRYAGAIN");
+  fixture.server->SetPeers({});
+  PublishUntil(sender, ":0");
+}
+
+TEST_CASE("a subscriber that has missed a message is disconnected", "[server]") {
+  Pair pair;
+  Peer subscriber(pair.second.port());
+  const std::string reply = Subscribed("subscribe", "c", 1);
+  CHECK(subscriber.Ask("SUBSCRIBE c\r\n", reply.size()) == reply);
+  Peer sender(pair.first.port());
+  AskUntil(sender, "PUBSUB NUMSUB c\r\n", "*2\r\n$1\r\nc\r\n:1\r\n");
+  // A block can't fail after its commit.
+  sender.Send("MULTI\r\nCLIENT KILL TYPE replica\r\nPUBLISH c x\r\nEXEC\r\n");
+  pair.second.AwaitLog("it has missed messages");
+  CHECK(subscriber.Receive(1).empty());
+}
+
+TEST_CASE("a request is confirmed when each live gateway has answered it", "[server]") {
+  using Outcome = Receipts::Outcome;
+  constexpr Receipts::Follower kFollower{.gateway = 2, .client = 7};
+  constexpr uint64_t kLateMs = command::kPeersWaitMs;
+  Receipts receipts;
+  receipts.SetAlive(2, true, 0);
+  receipts.AddFollower(kFollower);
+  CHECK(receipts.OutcomeOf(receipts.NewRequest(0), 0) == Outcome::kConfirmed);  // It may be old.
+  receipts.Confirm(kFollower, 2);
+  const Receipts::Request request = receipts.NewRequest(0);
+  CHECK(receipts.OutcomeOf(request, kLateMs - 1) == Outcome::kPending);
+  SECTION("it answers") {
+    receipts.Confirm(kFollower, 1);
+    CHECK(receipts.OutcomeOf(request, 1) == Outcome::kConfirmed);
+  }
+  SECTION("it is late, and delays nobody until it answers again") {
+    CHECK(receipts.OutcomeOf(request, kLateMs) == Outcome::kInDoubt);
+    CHECK(receipts.OutcomeOf(receipts.NewRequest(kLateMs), kLateMs) == Outcome::kInDoubt);
+    receipts.Confirm(kFollower, 2);
+    CHECK(receipts.OutcomeOf(receipts.NewRequest(kLateMs), kLateMs) == Outcome::kPending);
+  }
+  SECTION("it connects again") {
+    receipts.AddFollower({.gateway = 2, .client = 8});
+    receipts.RemoveFollower(kFollower, 1);
+    CHECK(receipts.AllFollow());
+    CHECK(receipts.OutcomeOf(request, 1) == Outcome::kInDoubt);
+  }
+  SECTION("it dies") {
+    receipts.RemoveFollower(kFollower, 0);
+    CHECK(receipts.FindUnreached(kLateMs).has_value());
+    receipts.SetAlive(2, false, 1);
+    CHECK(receipts.OutcomeOf(request, 1) == Outcome::kConfirmed);
+    CHECK_FALSE(receipts.FindUnreached(kLateMs).has_value());
+  }
 }
 
 TEST_CASE("a gateway wants the keyspace events that its setting names from all others",

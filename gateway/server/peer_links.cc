@@ -9,6 +9,8 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <set>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -32,6 +34,8 @@ constexpr size_t kLinkReadBytes = 256 << 10;
 constexpr size_t kInputBytesKept = 1 << 20;
 // If a peer's machine fails, the link is closed after about twice this time.
 constexpr int kKeepAliveSeconds = 9;
+// A gateway may have made the first of these renewals before it died.
+constexpr uint64_t kRenewalsOfLife = 2;
 
 // Adds the message that any key may have changed at another gateway.
 void AddCleared(command::Host& host) {
@@ -47,19 +51,22 @@ void NoteVersions(command::Host& host, uint64_t peer, std::span<const std::strin
   peers.versions[peer] = {.users = number(2), .script_epoch = number(3)};
   peers.newest_users = std::max(peers.newest_users, number(2));
   peers.NoteScriptEpoch(number(3));
-  if (words[1] == host.membership.own().service) peers.NoteShownLayout(number(4));
+  if (words.size() > 5 && words[1] == host.membership.own().service)
+    peers.seniority.Merge(words[5]);
 }
 
 }  // namespace
 
 // Until the first Set(), there may be gateways that this one doesn't know, so it may miss changes.
-PeerLinks::PeerLinks(command::Host& host, std::shared_ptr<const tls::Certificates> certificates,
-                     Log log)
+PeerLinks::PeerLinks(command::Host& host, Receipts& receipts,
+                     std::shared_ptr<const tls::Certificates> certificates, Log log)
     : host_(host),
+      receipts_(receipts),
       certificates_(std::move(certificates)),
       log_(std::move(log)),
       random_(host.clock.MonotonicNanos()) {
   host_.peers.misses_changes = host_.backend.has_other_writers();
+  host_.peers.is_joining = host_.backend.has_other_writers();
 }
 
 PeerLinks::~PeerLinks() {
@@ -91,6 +98,7 @@ void PeerLinks::TakePeers() {
     peers = std::move(new_peers_);
     own_host = own_host_;
   }
+  if (first_list_ms_ == 0) first_list_ms_ = host_.now_ms();
   TellMembership(peers, std::move(own_host));
   for (PeerGateway& peer : peers) {
     const auto known = links_.find(peer.id);
@@ -100,14 +108,15 @@ void PeerLinks::TakePeers() {
       links_[peer.id].peer = std::move(peer);
     } else if (!is_new) {
       known->second.peer.is_registered = peer.is_registered;
+      known->second.peer.renewals = peer.renewals;
       known->second.is_listed = true;
     }
   }
   for (auto link = links_.begin(); link != links_.end();) {
-    const bool is_listed = std::exchange(link->second.is_listed, false);
+    link->second.peer.is_registered &= std::exchange(link->second.is_listed, false);
+    TellReceipts(link->second);
     // A gateway that has lost PD isn't listed, but may still serve clients.
-    const bool is_wanted =
-        (is_listed && link->second.peer.is_registered) || link->second.is_connected;
+    const bool is_wanted = link->second.peer.is_registered || link->second.is_connected;
     if (!is_wanted) {
       Close(link->second, "");
       host_.peers.versions.erase(link->first);
@@ -144,12 +153,39 @@ void PeerLinks::Maintain() {
   }
 }
 
+void PeerLinks::Judge() {
+  const uint64_t now_ms = host_.now_ms();
+  bool has_changed = false;
+  bool follows_all = true;
+  for (auto& [id, link] : links_) {
+    const bool is_silent =
+        link.works && now_ms >= link.heard_ms + command::GatewayMembership::kSilenceMs;
+    has_changed |= std::exchange(link.is_silent, is_silent) != is_silent && link.notes_changes;
+    follows_all &= link.works || link.dead_renewals || !link.peer.is_registered;
+  }
+  CheckNotes(has_changed);
+  const std::optional<uint64_t> unreached = receipts_.FindUnreached(now_ms);
+  host_.peers.unreached = unreached ? ToText(links_.at(*unreached).peer.address) : "";
+  if (first_list_ms_ == 0) return;
+  if ((follows_all && receipts_.AllFollow()) || now_ms >= first_list_ms_ + command::kPeersWaitMs) {
+    host_.peers.is_joining = false;
+  }
+}
+
+void PeerLinks::TellReceipts(const Link& link) {
+  const bool is_dead =
+      link.dead_renewals && link.peer.renewals < *link.dead_renewals + kRenewalsOfLife;
+  receipts_.SetAlive(link.peer.id, link.peer.is_registered && !is_dead, host_.now_ms());
+}
+
 void PeerLinks::Connect(Link& link) {
   absl::StatusOr<net::Descriptor> socket = net::BeginToConnect(link.peer.address);
   if (!socket.ok()) return Close(link, StdView(socket.status().message()));
   link.socket = socket->Release();
   link.handshake_end_ms = host_.now_ms() + kLinkConnectMs;
   net::KeepAlive(link.socket, kKeepAliveSeconds);
+  net::AbandonAfter(link.socket, 2 * kKeepAliveSeconds);
+  net::SetSocketOption(link.socket, IPPROTO_TCP, TCP_NODELAY, 1);
   epoll_event event{};
   event.events = EPOLLOUT;
   event.data.u64 = link.peer.id;
@@ -196,17 +232,28 @@ void PeerLinks::Follow(Link& link) {
   writer.Bulk("NOKV.FOLLOW");
   writer.Bulk(link.peer.token);
   writer.BulkInteger(static_cast<int64_t>(host_.peers.gateway_id));
+  link.is_connected = Send(link, std::move(request));
+}
+
+// A link sends little, so its socket has room. Returns false if it has closed the link.
+bool PeerLinks::Send(Link& link, std::string bytes) {
   if (link.tls != nullptr) {
-    const absl::Status status = link.tls->Encrypt(request);
-    if (!status.ok()) return Close(link, StdView(status.message()));
-    request = std::exchange(link.tls->unsent(), {});
+    if (const absl::Status status = link.tls->Encrypt(bytes); !status.ok()) {
+      Close(link, StdView(status.message()));
+      return false;
+    }
+    bytes = std::exchange(link.tls->unsent(), {});
   }
-  // The socket is new, so its buffer has room for these few bytes.
-  if (send(link.socket, request.data(), request.size(), MSG_NOSIGNAL) !=
-      static_cast<ssize_t>(request.size())) {
-    return Close(link, std::strerror(errno));
+  const ssize_t sent = send(link.socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent == static_cast<ssize_t>(bytes.size())) return true;
+  Close(link, std::strerror(sent < 0 ? errno : ENOBUFS));
+  return false;
+}
+
+void PeerLinks::Confirm() {
+  for (auto& [id, link] : links_) {
+    if (link.unanswered > 0) Send(link, std::string(std::exchange(link.unanswered, 0), '\n'));
   }
-  link.is_connected = true;
 }
 
 void PeerLinks::Handle() {
@@ -237,6 +284,7 @@ void PeerLinks::Read(Link& link) {
     Decrypt(link, {link.input.data() + link.received, static_cast<size_t>(count)});
     if (!link.is_connected) return;
   }
+  link.heard_ms = host_.now_ms();
   host_.membership.NoteBytes(link.peer.id);
   Parse(link);
 }
@@ -294,13 +342,22 @@ void PeerLinks::Apply(Link& link, std::span<const std::string_view> words) {
     host_.messages.subscriptions.SetElsewhere(
         link.peer.id, {.kind = static_cast<command::Topic>(*kind), .text = std::string(words[2])},
         static_cast<size_t>(*number));
+  } else if (words.size() == 2 && (words[0] == "confirm" || words[0] == "promised")) {
+    // Keyspace events are made only for known subscribers, so their loss leaves no number.
+    has_gap_ |= words[0] == "promised" && link.last_request &&
+                (*number > *link.last_request || host_.event_classes != 0);
+    link.last_request = std::max(*number, link.last_request.value_or(0));
+    ++link.unanswered;
   } else if (words.size() == 2 && words[0] == "notes") {
     SetNotesChanges(link, *number != 0);
   } else if (words.size() == 2 && words[0] == "events") {
     link.event_classes = static_cast<uint32_t>(*number);
     CombineEventClasses();
     // A peer sends `events` first, so the connection works now.
+    link.works = true;
     link.failed_ms = 0;
+    link.dead_renewals.reset();
+    TellReceipts(link);
     if (std::exchange(link.is_told, false)) {
       log_(fmt::format("the gateway at {} is connected again", ToText(link.peer.address)));
     }
@@ -312,6 +369,15 @@ void PeerLinks::Close(Link& link, std::string_view reason) {
   link.tls.reset();
   if (link.socket >= 0) close(std::exchange(link.socket, -1));
   link.is_connected = false;
+  link.unanswered = 0;
+  const bool is_refused = !link.peer.is_elsewhere &&
+                          (reason == kLinkRefused || reason.ends_with(std::strerror(ECONNREFUSED)));
+  if (std::exchange(link.works, false)) {
+    link.was_closed = !std::exchange(link.is_silent, false);
+  } else if (!link.dead_renewals && (is_refused || link.was_closed)) {
+    link.dead_renewals = link.peer.renewals;
+    TellReceipts(link);
+  }
   link.parser = {};
   link.input = {};
   link.received = 0;
@@ -343,11 +409,14 @@ void PeerLinks::SetNotesChanges(Link& link, bool notes_changes) {
 }
 
 // If changes may have been missed until now, or may be missed from now on, clients must drop all
-// keys that they cache.
+// keys that they cache. Without a fresh list, there may be gateways that this one doesn't know.
 void PeerLinks::CheckNotes(bool has_changed) {
-  const bool misses_changes = std::any_of(links_.begin(), links_.end(), [](const auto& item) {
-    return item.second.peer.is_registered && !item.second.notes_changes;
-  });
+  const auto is_mute = [](const auto& item) {
+    const Link& link = item.second;
+    return link.peer.is_registered && (!link.notes_changes || link.is_silent);
+  };
+  const bool lacks_list = host_.backend.has_other_writers() && !host_.membership.own().has_cluster;
+  const bool misses_changes = lacks_list || std::ranges::any_of(links_, is_mute);
   has_changed |= std::exchange(host_.peers.misses_changes, misses_changes) != misses_changes;
   if (has_changed) AddCleared(host_);
 }

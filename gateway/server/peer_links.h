@@ -9,14 +9,21 @@
 //   changed KEY                                          a key has changed (clients/tracking.h)
 //   cleared                                              any key may have changed, e.g. by FLUSHDB
 //   gateway ...                                          its card (announcer.h)
-//   versions NAME USERS EPOCH LAYOUT                     its --sentinel-name, and see peer_state.h
-// Other arrays are ignored, so that newer gateways can send more.
+//   versions NAME USERS EPOCH 1 SENIORITY                its --sentinel-name, and see peer_state.h
+//   confirm NUMBER                                       a request for a receipt (receipts.h)
+//   promised NUMBER                                      its last request with messages so far
+// Other arrays are ignored, so that newer gateways can send more. The follower answers each of the
+// last two with one byte, when its clients have got all that came before.
 //
 // If the process connects with TLS, both gateways show a node's certificate. Links go to IP
 // addresses, so the host names in the certificates don't count.
 //
-// A link that breaks is opened again a moment later. The messages of that time are lost, as for a
-// Redis client that reconnects.
+// A link that breaks is opened again a moment later. If messages were promised meanwhile, there is
+// a *gap*, and the subscribers must be disconnected.
+//
+// A gateway counts as alive while it has a record in the cluster. The record of a killed one stays
+// for 15 s. So a gateway also counts as dead if its address refuses the link, or if it has closed
+// the link and accepts no new one. That ends if it keeps renewing its record.
 //
 // Thread-safety: Set() is safe; the event loop's thread owns the rest.
 #pragma once
@@ -26,6 +33,7 @@
 #include "engine/base/status.h"
 #include "gateway/command/host.h"
 #include "gateway/resp/parser.h"
+#include "gateway/server/receipts.h"
 #include "gateway/server/tls/tls_filter.h"
 #include "lib/net/socket/socket.h"
 
@@ -33,9 +41,11 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace nokv::server {
@@ -46,14 +56,18 @@ struct PeerGateway {
   std::string token;  // Sent to the peer, as proof that this gateway belongs to its cluster.
   // False: the gateway's record in the cluster has vanished. Follow it only until the link breaks.
   bool is_registered = true;
+  uint64_t renewals = 0;      // Grows when the gateway renews its record.
+  bool is_elsewhere = false;  // `address` is the loopback address of another machine.
 };
 
 class PeerLinks {
  public:
   using Log = std::function<void(const std::string& line)>;
 
-  // `host` must outlive the links. Messages go to its outbox. `certificates` may be null.
-  PeerLinks(command::Host& host, std::shared_ptr<const tls::Certificates> certificates, Log log);
+  // `host` and `receipts` must outlive the links. Messages go to the host's outbox. `certificates`
+  // may be null.
+  PeerLinks(command::Host& host, Receipts& receipts,
+            std::shared_ptr<const tls::Certificates> certificates, Log log);
   ~PeerLinks();
 
   PeerLinks(const PeerLinks&) = delete;
@@ -71,8 +85,17 @@ class PeerLinks {
   // Reads a limited number of bytes from each link that has some.
   void Handle();
 
+  // Answers the requests for receipts. Call it when the messages of Handle() are delivered.
+  void Confirm();
+
+  // Returns true once after each gap.
+  bool TakeGap() { return std::exchange(has_gap_, false); }
+
   // Opens and closes links. Call it periodically.
   void Maintain();
+
+  // Notices silent links, and updates the host's PeerState. Call it several times a second.
+  void Judge();
 
  private:
   struct Link {
@@ -92,6 +115,13 @@ class PeerLinks {
     size_t received = 0;  // Bytes in `input`.
     uint32_t event_classes = 0;
     bool notes_changes = false;  // It tells which keys change.
+    bool works = false;          // The peer has accepted NOKV.FOLLOW.
+    uint64_t heard_ms = 0;
+    bool is_silent = false;
+    bool was_closed = false;  // The link has worked until it ended, without a silence.
+    std::optional<uint64_t> dead_renewals = {};  // `peer.renewals` when it began to seem dead.
+    std::optional<int64_t> last_request = {};    // The highest number of `confirm` and `promised`.
+    size_t unanswered = 0;                       // The number of these that wait for Confirm().
   };
 
   void TakePeers();
@@ -99,22 +129,27 @@ class PeerLinks {
   void Connect(Link& link);
   void FinishConnect(Link& link);
   void Follow(Link& link);
+  bool Send(Link& link, std::string bytes);
   void Read(Link& link);
   void Decrypt(Link& link, std::string_view received);
   void Parse(Link& link);
   void Apply(Link& link, std::span<const std::string_view> words);
   void Close(Link& link, std::string_view reason);
+  void TellReceipts(const Link& link);
   void TellFailure(Link& link);
   void CombineEventClasses();
   void SetNotesChanges(Link& link, bool notes_changes);
   void CheckNotes(bool has_changed = false);
 
   command::Host& host_;
+  Receipts& receipts_;
   const std::shared_ptr<const tls::Certificates> certificates_;
   const Log log_;
   Random random_;
   int poller_ = -1;
   std::map<uint64_t, Link> links_;  // By the peer's ID.
+  uint64_t first_list_ms_ = 0;      // 0: there was no Set() yet.
+  bool has_gap_ = false;
 
   Mutex mutex_;
   bool has_new_peers_ ABSL_GUARDED_BY(mutex_) = false;

@@ -49,7 +49,8 @@ Server::Server(const ServerOptions& options, command::Host& host, backend::Backe
       backend_(backend),
       log_(std::move(log)),
       wakeups_(host, ready_, [this](uint64_t id) { QueueIfConnected(id); }),
-      peers_(host, options.guard == nullptr ? nullptr : options.guard->certificates, log_),
+      peers_(host, receipts_, options.guard == nullptr ? nullptr : options.guard->certificates,
+             log_),
       announcer_(host.membership, host.messages.outbox),
       transfers_([this] { Wake(); }),
       exports_(host, backend, log_, [this] { Wake(); }),
@@ -130,18 +131,25 @@ absl::Status Server::Run() {
   ports_.Close();
   handshakes_.reset();
   exports_.Stop();
-  // Nothing reads the links from now on, so they would end each poll at once.
-  epoll_ctl(poller_, EPOLL_CTL_DEL, peers_.poller(), nullptr);
   while (!open_.empty() || field_sweep_.is_open()) {
-    RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
+    RETURN_IF_ERROR(PollWhileStopping());
     FinishBatches();
   }
   const uint64_t deadline_ms = host_.now_ms() + kDrainMs;
   while (!FlushAll() && host_.now_ms() < deadline_ms) {
-    RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
+    RETURN_IF_ERROR(PollWhileStopping());
   }
   // The process may need seconds to end. Its clients must not wait for that.
   for (const auto& [id, connection] : connections_) connection->EndOutput();
+  return absl::OkStatus();
+}
+
+// The other gateways wait for confirmations until this one has closed its connections.
+absl::Status Server::PollWhileStopping() {
+  RETURN_IF_ERROR(Poll(static_cast<int>(kUpkeepPeriodMs)));
+  if (!open_.empty() && !backend_.may_overlap()) return absl::OkStatus();
+  peers_.Maintain();
+  if (has_peer_events_) HandlePeers();
   return absl::OkStatus();
 }
 
@@ -248,6 +256,10 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   // A client that reads a long reply is not idle.
   if (connection.unsent_bytes() > 0) connection.session().active_ms = polled_nanos_ / 1'000'000;
   connection.Flush();
+  if (connection.is_follower) {
+    receipts_.Confirm({.gateway = connection.session().gateway_id, .client = id},
+                      connection.DiscardInput());
+  }
   if (connection.session().is_asleep) ReadWhileAsleep(id, connection);
   CountHeldBytes(connection);
   if (connection.is_done()) return Drop(id, connection);
@@ -269,7 +281,7 @@ void Server::ReadWhileAsleep(uint64_t id, Connection& connection) {
 
 void Server::Queue(uint64_t id, Connection& connection, uint64_t waiting_since_nanos) {
   if (connection.is_queued || connection.is_in_batch || !connection.wants_batch()) return;
-  if (wakeups_.IsDelayed(connection.session())) return;
+  if (connection.is_follower || wakeups_.IsDelayed(connection.session())) return;
   connection.is_queued = true;
   connection.waiting_since_nanos = waiting_since_nanos;
   ready_.Add(id);

@@ -33,6 +33,7 @@
 #include "gateway/server/peer_links.h"
 #include "gateway/server/ports.h"
 #include "gateway/server/ready_clients.h"
+#include "gateway/server/receipts.h"
 #include "gateway/server/recent_changes.h"
 #include "gateway/server/shared_calls.h"
 #include "gateway/server/tls/handshakes.h"
@@ -99,12 +100,19 @@ class Server {
   }
 
  private:
+  // What DeliverMessages() had for the other gateways.
+  struct Shared {
+    bool has_messages = false;
+    bool has_changes = false;
+  };
+
   Server(const ServerOptions& options, command::Host& host, backend::Backend& backend, Log log);
 
   absl::Status Open(const net::Address& address);
   absl::Status Register(int descriptor, uint64_t id, uint32_t events);
   absl::Status ServeOnce();
   absl::Status SendClientsAway();
+  absl::Status PollWhileStopping();
   absl::Status Poll(int timeout_ms);
   void HandleEvent(uint64_t id, uint32_t events);
   void ReadWhileAsleep(uint64_t id, Connection& connection);
@@ -125,6 +133,7 @@ class Server {
   void BeginPoll(std::vector<command::WaitedKey> keys, std::optional<size_t> group,
                  uint64_t now_nanos);
   void FinishBatches();
+  void FinishConfirmedBatches();
   void SendFinalReplies();
   void FinishBatch(OpenBatch& batch);
   void ReportBatch(OpenBatch& batch, uint64_t now_nanos);
@@ -146,7 +155,8 @@ class Server {
   void LimitHeldBytes();
   void DropIfDone(uint64_t id, Connection& connection);
   void Drop(uint64_t id, Connection& connection);
-  void DeliverMessages(uint64_t batch = 0, uint64_t since_nanos = 0);
+  void SendNews(OpenBatch& batch);
+  Shared DeliverMessages(uint64_t batch = 0, uint64_t since_nanos = 0);
   void DeliverTo(const command::Subscriptions& subscriptions, const command::Message& message);
   void Deliver(uint64_t client, std::string_view push);
   void SendMessages(uint64_t client, Connection& connection);
@@ -161,11 +171,13 @@ class Server {
   void LimitSubscriber(uint64_t client, Connection& connection);
   void LimitSlowSubscribers();
   void HandlePeers();
+  void DropSubscribers();
   void FinishTransfers();
   void BeginExports(const OpenBatch& batch);
   void AddFollower(uint64_t client, Connection& connection);
   void RemoveFollower(uint64_t client);
-  void TellFollowers();
+  bool TellFollowers();
+  Receipts::Request RequestReceipts();
   void TellVersions();
   void Announce();
   void SendToFollowers(std::string_view news);
@@ -215,6 +227,9 @@ class Server {
   std::unordered_map<uint64_t, uint64_t> slow_subscribers_;  // Slow since (Host::now_ms()).
   ExpiredInbox expired_keys_;
   FieldSweep field_sweep_{host_, backend_};
+  Receipts receipts_;
+  std::vector<OpenBatch*> unconfirmed_;  // Done, but their replies wait for `receipts_`.
+  uint64_t promised_ = 0;  // The last request with messages that no client was warned about.
   PeerLinks peers_;
   Announcer announcer_;
   bool has_peer_events_ = false;

@@ -138,6 +138,14 @@ class Peer {
     return bytes;
   }
 
+  // Returns the bytes that have arrived, without waiting.
+  std::string ReceiveArrived() {
+    std::string bytes(4096, '\0');
+    const ssize_t count = recv(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT);
+    bytes.resize(count < 0 ? 0 : static_cast<size_t>(count));
+    return bytes;
+  }
+
   std::string ReceiveToEnd() { return Receive(16 << 20); }
 
   std::string Ask(std::string_view request, size_t reply_bytes) {

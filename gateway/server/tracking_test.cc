@@ -53,6 +53,19 @@ TEST_CASE("a client hears once that a key has changed that it has read", "[serve
   Expect(clients.reader, "PING", "+PONG\r\n");
 }
 
+TEST_CASE("an invalidation has arrived when the reply to the write has", "[server]") {
+  Clients clients("");
+  for (int i = 0; i < 200; ++i) {
+    Expect(clients.reader, "MGET a b", "*2\r\n_\r\n_\r\n");
+    Expect(clients.writer, "MULTI\r\nSET a 1\r\nDEL a\r\nEXEC",
+           "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:1\r\n");
+    REQUIRE(clients.reader.ReceiveArrived() == Invalidate({"a"}));
+    Expect(clients.reader, "SET b 1", "+OK\r\n");
+    REQUIRE(clients.reader.ReceiveArrived() == Invalidate({"b"}));
+    Expect(clients.writer, "DEL b", ":1\r\n");
+  }
+}
+
 TEST_CASE("a change that fails invalidates nothing", "[server]") {
   Clients clients("");
   Expect(clients.reader, "GET a", "_\r\n");

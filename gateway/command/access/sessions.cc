@@ -194,6 +194,15 @@ void Dismiss(Host& host, Session& session) {
   host.clients.killed.push_back(session.id);
 }
 
+// True if the command must wait until this gateway has joined the others. Without their list that
+// can take long, so then only the commands wait that can use channels.
+bool NeedsPeers(const Host& host, const Command& command) {
+  if (!host.peers.is_joining) return false;
+  if (command.group == Group::kPubSub || command.group == Group::kScripting) return true;
+  const bool uses_keys = (command.flags & (kWrite | kReadOnly | kUsesKeys)) != 0;
+  return host.membership.own().has_cluster && (uses_keys || command.group == Group::kCluster);
+}
+
 }  // namespace
 
 AccountPointer FindAccount(const users::UserSet& users, std::string_view name) {
@@ -275,9 +284,9 @@ void PrepareQueuedAuth(Call& call, const Command& command) {
   AwaitVerdict(call, account, shown->name, shown->password);
 }
 
-void HoldForUsers(Host& host, Session& session, const Command* named,
+void HoldForStart(Host& host, Session& session, const Command* named,
                   std::span<const std::string_view> words) {
-  if (named == nullptr || session.has_waited_for_users) return;
+  if (named == nullptr || session.has_waited_for_start) return;
   const bool has_subcommand = !named->subcommands.empty() && words.size() > 1;
   const Command* const command = has_subcommand ? FindSubcommand(*named, words[1]) : named;
   if (command == nullptr) return;
@@ -288,10 +297,11 @@ void HoldForUsers(Host& host, Session& session, const Command* named,
   }
   // The users may show that a client with a certificate needs no password.
   const bool may_authenticate = shown || !session.certificate_name.empty();
-  if (!may_authenticate && !FindDenial(host, *PermissionsWithoutUsers(), *command, words, 0))
-    return;
-  if (command->handler == Follow) return;
-  session.is_asleep = session.is_held_for_users = session.has_waited_for_users = true;
+  const bool needs_users =
+      !host.access.knows_users() &&
+      (may_authenticate || FindDenial(host, *PermissionsWithoutUsers(), *command, words, 0));
+  if (command->handler == Follow || (!needs_users && !NeedsPeers(host, *command))) return;
+  session.is_asleep = session.is_held_for_start = session.has_waited_for_start = true;
   host.access.held.push_back({.id = session.id, .end_ms = host.now_ms() + kUsersWaitMs});
 }
 

@@ -46,8 +46,9 @@ bool AuthWithPassword(Call& call, std::string_view name, std::string_view passwo
 // unless the password's hash is known.
 void PrepareQueuedAuth(Call& call, const Command& command);
 
-// Makes the client sleep if the command needs the users. Call this only while they are unknown.
-void HoldForUsers(Host& host, Session& session, const Command* named,
+// Makes the client sleep if the command needs the users or the other gateways. Call this only while
+// Host::is_starting().
+void HoldForStart(Host& host, Session& session, const Command* named,
                   std::span<const std::string_view> words);
 
 // Gives all clients their new permissions. Adds those that must go to `host.clients.killed`.

@@ -1,4 +1,3 @@
-#include "gateway/backend/key_encoding.h"
 #include "gateway/command/access/sessions.h"
 #include "gateway/command/endpoints.h"
 #include "gateway/command/test_client.h"
@@ -91,59 +90,56 @@ TEST_CASE("CLUSTER shows the slots only in cluster mode", "[command]") {
   CHECK_THAT(client({"INFO", "cluster"}), Catch::Contains("cluster_enabled:1"));
 }
 
-TEST_CASE("a gateway serves all keys, but lists only those of its slots", "[command]") {
-  Client client;
-  AddSecondGateway(client);
-  REQUIRE(backend::SlotOf("bar") < 8192);
-  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
-  CHECK(client({"DBSIZE"}) == ":2\r\n");  // The client has shown that it may not know b:2.
-  client.session.referrals.clear();
-  std::string own = "bar";
-  if (GENERATE(false, true)) {
-    client.host.membership.SetOwn({.id = "A", .host = "c", .port = 1, .is_in_cluster_mode = true});
-    own = "foo";
-  }
-  client({"CLUSTER", "SLOTS"});
-  CHECK(client({"DBSIZE"}) == ":1\r\n");
-  CHECK(client({"KEYS", "*"}) == "*1\r\n$3\r\n" + own + "\r\n");
-  for (const std::string_view count : {"1", "10"}) {
-    CHECK(client({"SCAN", "0", "COUNT", count}) == "*2\r\n$1\r\n0\r\n*1\r\n$3\r\n" + own + "\r\n");
-  }
+// Checks that SCAN, KEYS and DBSIZE agree, and returns whether they see the key `foo`.
+bool SeesKeys(Client& client) {
+  const bool sees = client({"DBSIZE"}) == ":1\r\n";
+  const std::string keys = sees ? "*1\r\n$3\r\nfoo\r\n" : "*0\r\n";
+  CHECK(client({"KEYS", "*"}) == keys);
+  CHECK(client({"SCAN", "0"}) == "*2\r\n$1\r\n0\r\n" + keys);
+  return sees;
 }
 
-TEST_CASE("an older connection gets the keys of a new gateway until MOVED names it", "[command]") {
+TEST_CASE("only the gateway at the longest-known address lists and counts keys", "[command]") {
   Client client;
-  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
+  AddSecondGateway(client);
+  CHECK(client({"SET", "foo", "1"}) == kOk);  // It serves the slots of b:2 too.
+  client.host.peers.seniority.Merge("0 b:2 a:1");
+  CHECK_FALSE(SeesKeys(client));
+
+  GatewayMembership& membership = client.host.membership;
+  membership.NoteClosed(2);
+  CHECK(SeesKeys(client));
+  // A client that reads the slots now may never learn that b:2 is back.
+  const std::string asked = GENERATE("MYID", "SLOTS", "NODES", "SHARDS");
+  client({"CLUSTER", asked});
+  AddSecondGateway(client);
+  client.host.peers.seniority.Merge("0 b:2 a:1");
+  CHECK(SeesKeys(client) == (asked != "MYID"));
+  CHECK_THAT(client({"SCAN", "1"}), Catch::Contains("foo"));  // This scan has begun before.
+}
+
+TEST_CASE("gateways agree on the order of their addresses, whoever tells whom", "[command]") {
+  Seniority first;
+  Seniority second;
+  first.NoteServing({"c:3", "b:2"});
+  second.Merge(first.Encode());
+  first.NoteServing({"a:1", "b:2", "c:3"});
+  CHECK(first.FindSenior({"a:1", "b:2"}) == 1);
+  second.NoteShown({"b:2"});
+  second.Merge(first.Encode());
+  first.Merge(second.Encode());
+  for (const std::string_view text : {"", "9", "x a:1"}) first.Merge(text);
+  CHECK(first.Encode() == "1 b:2");
+  CHECK(second.Encode() == "1 b:2");
+}
+
+TEST_CASE("an older connection gets MOVED for one slot of a new gateway", "[command]") {
+  Client client;
   AddSecondGateway(client);
   client.session.membership_version = 0;
-  CHECK(client({"DBSIZE"}) == ":2\r\n");
-  CHECK_THAT(client({"SCAN", "0"}), Catch::Contains("foo"));
   CHECK(client({"SET", "foo", "3"}) == "-MOVED 12182 b:2\r\n");
   CHECK(client({"SET", "foo", "4"}) == "-MOVED 12182 b:2\r\n");
   CHECK(client({"GET", "a"}) == kNil);  // Another slot of b:2.
-  CHECK(client({"DBSIZE"}) == ":1\r\n");
-  CHECK_THAT(client({"SCAN", "1"}), Catch::Contains("foo"));
-  client({"CLUSTER", "SLOTS"});
-  CHECK_THAT(client({"SCAN", "0"}), !Catch::Contains("foo"));
-}
-
-TEST_CASE("a gateway lists all keys if a client may have other slots", "[command]") {
-  Client client;
-  CHECK(client({"MSET", "foo", "1", "bar", "2"}) == kOk);
-  AddSecondGateway(client);
-  client({"CLUSTER", GENERATE(as<std::string>(), "SLOTS", "NODES", "SHARDS")});
-  CHECK(client({"KEYS", "*"}).starts_with("*1"));
-  GatewayMembership& membership = client.host.membership;
-  SECTION("a gateway has joined") {
-    membership.NoteList({2, 3});
-    membership.NoteCard(3, {.id = "C", .host = "c", .port = 3, .is_in_cluster_mode = true});
-  }
-  SECTION("this one leaves") { membership.Leave(); }
-  SECTION("another one has shown other slots") { client.host.peers.NoteShownLayout(99); }
-  client.session.membership_version = membership.version();
-  CHECK(client({"KEYS", "*"}).starts_with("*2"));
-  client({"CLUSTER", "SLOTS"});
-  CHECK_THAT(client({"SCAN", "0"}), Catch::Contains("foo") && Catch::Contains("bar"));
 }
 
 TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run them", "[command]") {
@@ -152,7 +148,9 @@ TEST_CASE("a gateway that leaves redirects commands with keys, and doesn't run t
   client.host.membership.Leave();
   CHECK(client({"SET", "bar", "1"}) == "-MOVED 5061 b:2\r\n");
   CHECK(client({"PING"}) == "+PONG\r\n");
-  CHECK(client({"DBSIZE"}) == ":0\r\n");
+  CHECK(client({"DBSIZE"}).starts_with("-TRYAGAIN"));
+  CHECK(client({"KEYS", "*"}).starts_with("-TRYAGAIN"));
+  CHECK(client({"SCAN", "0"}).starts_with("-TRYAGAIN"));
   client.host.membership.NoteClosed(2);
   CHECK(client({"GET", "bar"}) == kNil);
 }

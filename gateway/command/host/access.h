@@ -49,7 +49,7 @@ struct Access {
   // Null until a gateway of a cluster has reached PD.
   std::shared_ptr<const users::UserSet> user_set = std::make_shared<users::UserSet>();
   std::map<std::string, Compiled, std::less<>> compiled;  // For the users that have authenticated.
-  std::deque<HeldClient> held;                            // These clients wait for `user_set`.
+  std::deque<HeldClient> held;                            // See HoldForStart().
 
   acl::DenialLog denials;
   std::map<std::string, LoggedAction> logged_actions;

@@ -1,7 +1,9 @@
 // The state that this gateway shares with the other gateways of its cluster.
 //
-// Thread-safety: the event loop's thread owns it, except for the atomic members.
+// Thread-safety: the event loop's thread owns it, except for `seniority` and the atomic members.
 #pragma once
+
+#include "gateway/command/host/seniority.h"
 
 #include <algorithm>
 #include <atomic>
@@ -23,8 +25,6 @@ struct SharedVersions {
 };
 
 struct PeerState {
-  static constexpr uint64_t kSeveralLayouts = 1;
-
   // True if each other gateway has said that it has at least these versions.
   bool AllHave(const SharedVersions& wanted) const {
     // A new gateway follows this one before this one finds its record.
@@ -41,12 +41,6 @@ struct PeerState {
     }
   }
 
-  void NoteShownLayout(uint64_t layout) {
-    uint64_t known = 0;
-    if (layout == 0 || shown_layout.compare_exchange_strong(known, layout)) return;
-    if (known != layout) shown_layout = kSeveralLayouts;
-  }
-
   uint64_t gateway_id = 0;     // Identifies this gateway in its cluster.
   std::string token;           // Sent by gateways that want messages; empty without a cluster.
   uint32_t event_classes = 0;  // The keyspace events that other gateways want (event_classes.h).
@@ -55,12 +49,18 @@ struct PeerState {
   std::map<uint64_t, SharedVersions> versions;  // By ID, for each gateway that this one follows.
   uint64_t newest_users = 0;                    // The highest version that any of them has named.
   std::atomic<uint64_t> script_epoch = 0;       // See backend/script_store.h; 0: not known yet.
-  std::atomic<uint64_t> shown_layout = 0;       // See referrals.h; 0: none.
+  Seniority seniority;
+
+  // True from the start until this gateway and all others follow each other, but at most until
+  // kPeersWaitMs after its first list of them.
+  std::atomic<bool> is_joining = false;
+  std::atomic<bool> wants_list = false;   // A gateway follows that the last list didn't have.
+  std::atomic<bool> lacks_space = false;  // Full disks refuse this gateway's record.
+  std::string unreached;  // The address of a live gateway that gets no messages from this one.
 
   // For Tracking.
-  bool track_keys = false;  // Another gateway wants to know which keys change here.
-  bool misses_changes =
-      false;  // Another gateway doesn't tell this one yet which keys change there.
+  bool track_keys = false;      // Another gateway wants to know which keys change here.
+  bool misses_changes = false;  // Keys may change at another gateway without a message.
 };
 
 }  // namespace nokv::command

@@ -1,7 +1,7 @@
 // SCAN, KEYS, DBSIZE, RANDOMKEY.
 //
 // Clients of Redis Cluster send the first three to each gateway, and combine the replies. So in
-// cluster mode these commands may see only some slots (referrals.h).
+// cluster mode only one gateway shows them the keys (referrals.h).
 #include "gateway/backend/key_encoding.h"
 #include "gateway/backend/object_encoding.h"
 #include "gateway/command/arguments.h"
@@ -10,7 +10,6 @@
 #include "gateway/command/referrals.h"
 #include "gateway/command/scan_options.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,26 +19,14 @@ namespace nokv::command {
 namespace {
 
 constexpr uint64_t kPlacesPerSlot = backend::kPlaces / backend::kSlots;
-constexpr SlotRange kAllSlots = {.start = 0, .end = backend::kSlots};
-constexpr size_t kCountedKeysPerPage = 16'000;
 
-SlotRange ListedSlots(const Call& call) {
-  return call.host.is_in_cluster_mode() ? SlotsToList(call.host) : kAllSlots;
-}
-
-// As Keyspace::List(), but only for the keys in these slots.
-absl::StatusOr<backend::KeyPage> ListIn(Call& call, SlotRange slots, backend::ListRequest request) {
-  if (slots == kAllSlots) return call.keyspace.List(request);
-  const uint64_t end = static_cast<uint64_t>(slots.end) * kPlacesPerSlot;
-  request.cursor = std::max(request.cursor, static_cast<uint64_t>(slots.start) * kPlacesPerSlot);
-  if (request.cursor >= end) return backend::KeyPage();
-  ASSIGN_OR_RETURN(backend::KeyPage page, call.keyspace.List(request));
-  while (!page.keys.empty() && !slots.Contains(backend::SlotOf(page.keys.back()))) {
-    page.keys.pop_back();
-    if (request.wants_types) page.types.pop_back();
-  }
-  if (page.next_cursor >= end) page.next_cursor = 0;
-  return page;
+// Replies with an error and returns false if this gateway has left its slots to others. The client
+// has old slots then, which may lack the gateway that lists the keys.
+bool CheckHasSlots(Call& call) {
+  if (!call.host.is_in_cluster_mode() || call.host.membership.OwnSlots() != SlotRange())
+    return true;
+  call.reply.Error("TRYAGAIN NoKV: this gateway has no slots any more; read CLUSTER SLOTS again");
+  return false;
 }
 
 // Returns the first key at `place` or after it (key_encoding.h).
@@ -57,12 +44,15 @@ absl::Status Scan(Call& call) {
   if (!cursor) return absl::OkStatus();
   const std::optional<ScanOptions> options = ReadScanOptions(call, 2);
   if (!options) return absl::OkStatus();
-  const SlotRange slots = ListedSlots(call);
-  ASSIGN_OR_RETURN(backend::KeyPage page, ListIn(call, slots,
-                                                 {.database = call.database,
-                                                  .cursor = *cursor,
-                                                  .keys_max = options->elements_max,
-                                                  .wants_types = options->type.has_value()}));
+  if (*cursor == 0 && !CheckHasSlots(call)) return absl::OkStatus();
+  backend::KeyPage page;
+  // A scan ends where it has begun, even if another gateway lists the keys by now.
+  if (*cursor != 0 || ListsKeys(call.host)) {
+    ASSIGN_OR_RETURN(page, call.keyspace.List({.database = call.database,
+                                               .cursor = *cursor,
+                                               .keys_max = options->elements_max,
+                                               .wants_types = options->type.has_value()}));
+  }
   std::vector<std::string> keys;
   for (size_t i = 0; i < page.keys.size(); ++i) {
     const bool has_type =
@@ -82,30 +72,25 @@ absl::Status Keys(Call& call) {
   const auto matches = [](std::string_view pattern, std::string_view key) {
     return GlobMatches(pattern, key);
   };
-  ASSIGN_OR_RETURN(const backend::KeyPage page,
-                   ListIn(call, ListedSlots(call),
-                          {.database = call.database,
-                           .filter = {.matches = matches, .pattern = call.arguments[1]}}));
+  if (!CheckHasSlots(call)) return absl::OkStatus();
+  backend::KeyPage page;
+  if (ListsKeys(call.host)) {
+    ASSIGN_OR_RETURN(
+        page, call.keyspace.List({.database = call.database,
+                                  .filter = {.matches = matches, .pattern = call.arguments[1]}}));
+  }
   call.reply.Array(page.keys.size());
   for (const std::string& key : page.keys) call.reply.Bulk(key);
   return absl::OkStatus();
 }
 
 absl::Status DbSize(Call& call) {
-  const SlotRange slots = call.host.is_in_cluster_mode() ? SlotsToCount(call) : kAllSlots;
-  uint64_t keys = 0;
-  if (slots == kAllSlots) {
-    ASSIGN_OR_RETURN(const backend::KeyCounts counts, call.keyspace.Count(call.database));
-    keys = counts.keys;
-  } else {
-    backend::ListRequest request{.database = call.database, .keys_max = kCountedKeysPerPage};
-    do {
-      ASSIGN_OR_RETURN(const backend::KeyPage page, ListIn(call, slots, request));
-      keys += page.keys.size();
-      request.cursor = page.next_cursor;
-    } while (request.cursor != 0);
+  if (!CheckHasSlots(call)) return absl::OkStatus();
+  backend::KeyCounts counts;
+  if (ListsKeys(call.host)) {
+    ASSIGN_OR_RETURN(counts, call.keyspace.Count(call.database));
   }
-  call.reply.Integer(static_cast<int64_t>(keys));
+  call.reply.Integer(static_cast<int64_t>(counts.keys));
   return absl::OkStatus();
 }
 

@@ -92,10 +92,22 @@ absl::Status Publish(Call& call, Topic kind) {
     call.reply.Error("ERR Only HELLO messages are accepted by Sentinel instances.");
     return absl::OkStatus();
   }
+  const PeerState& peers = call.host.peers;
+  if (peers.is_joining) {
+    call.reply.Error("TRYAGAIN NoKV: not published: this gateway has not found the others yet");
+    return absl::OkStatus();
+  }
+  if (!peers.unreached.empty()) {
+    call.reply.Error(fmt::format(
+        "TRYAGAIN NoKV: not published: the gateway at {} doesn't get the messages of this one; "
+        "gateways must reach each other's --addr",
+        peers.unreached));
+    return absl::OkStatus();
+  }
   const std::string_view channel = call.arguments[1];
   const size_t receivers = call.host.messages.subscriptions.CountReceivers(kind, channel);
-  // Send the message anyway if there are other gateways: a client there may have just subscribed.
-  if (receivers > 0 || !call.host.peers.followers.empty()) {
+  // Send the message anyway on a cluster: a client of another gateway may have just subscribed.
+  if (receivers > 0 || !peers.token.empty()) {
     call.host.messages.outbox.Add(kind, channel, call.arguments[2]);
   }
   call.reply.Integer(static_cast<int64_t>(receivers));

@@ -210,11 +210,11 @@ void UserWork::TakeUsers() {
 void UserWork::ReleaseHeld() {
   command::Access& access = host_.access;
   const uint64_t now_ms = host_.now_ms();
-  while (!access.held.empty() && (access.knows_users() || access.held.front().end_ms <= now_ms)) {
+  while (!access.held.empty() && (!host_.is_starting() || access.held.front().end_ms <= now_ms)) {
     const auto found = host_.clients.sessions.find(access.held.front().id);
     access.held.pop_front();
     if (found == host_.clients.sessions.end()) continue;
-    found->second->is_asleep = found->second->is_held_for_users = false;
+    found->second->is_asleep = found->second->is_held_for_start = false;
     queue_(found->first);
   }
 }

@@ -3,6 +3,7 @@
 Usage: run redis_cluster_messages_test PROGRAMS
 """
 
+import select
 import time
 
 import redis_events_test
@@ -80,26 +81,39 @@ class Messages(cluster_case.Case):
                 wanted = [encode("pmessage", "c*", "c", i) for i in range(1000)]
                 self.assertEqual(found[-1001:-1], wanted)
 
-    def test_a_gateway_that_is_away_delays_nobody(self):
+    def test_publish_fails_while_a_gateway_hangs_but_not_after_its_death(self):
         subscriber = self.subscribe(self.other_port, "c")
         sender = self.connect()
         self.wait_for("they are connected", lambda: sender.ask("PUBLISH", "c", "x") == b":1\r\n")
         processes.pause(self.other.process)
         try:
-            begin = time.monotonic()
+            # If each one waited, the gateway's record would expire, and the last ones would succeed.
             for _ in range(100):
-                sender.ask("PUBLISH", "c", b"x" * 100_000)
-            self.assertLess(time.monotonic() - begin, 5)  # A silent gateway is dropped after 20 s.
+                self.assertRegex(sender.ask("PUBLISH", "c", b"x" * 100_000), b"^-UNKNOWN")
         finally:
             self.other.process.send_signal(processes.signal.SIGCONT)
         for _ in range(101):
             self.assertIn(b"pmessage", subscriber.reply())
+        self.wait_for("it confirms again", lambda: sender.ask("PUBLISH", "c", "x") == b":1\r\n")
         self.other.kill()
-        self.wait_for("its subscribers don't count",
-                      lambda: sender.ask("PUBLISH", "c", "x") == b":0\r\n")
+        self.assertRegex(sender.ask("PUBLISH", "c", "x"), b"^:")
+        self.assertEqual(sender.ask("PUBLISH", "c", "x"), b":0\r\n")
         self.other.start()
         self.wait_for_other()
         self.subscribe(self.other_port, "c")
+
+    def test_a_new_gateway_misses_no_message(self):
+        here = self.subscribe(self.cluster.port, "here")
+        for publishes in (True, False):
+            self.other.stop()
+            self.other.start()
+            self.wait_for_other()
+            new = self.connect(self.other_port)
+            if not publishes:
+                new.ask("PSUBSCRIBE", "there")
+            sender, receiver, channel = (new, here, "here") if publishes else (self.connect(), new, "there")
+            self.assertEqual(sender.ask("PUBLISH", channel, "x"), b":1\r\n")
+            self.assertEqual(receiver.reply(), encode("pmessage", channel, channel, "x"))
 
     def test_events_reach_all_gateways_and_each_expired_key_is_reported_once(self):
         setting = redis_events_test.SETTING
@@ -144,6 +158,7 @@ class Messages(cluster_case.Case):
         for i in range(100):
             reader.ask("MGET", "k", "other")
             writer.ask("SET", "k", i)
+            self.assertTrue(select.select([reader.socket], [], [], 0)[0], "the reply came before the invalidation")
             self.assertIn(b"invalidate\r\n*1\r\n$1\r\nk\r\n", reader.reply())
         reader.ask("GET", "k")
         writer.ask("FLUSHALL")
@@ -159,6 +174,12 @@ class Messages(cluster_case.Case):
         self.assertEqual(value, b"_\r\n")
         self.other.kill()
         self.assertTrue(reader.reply().endswith(b"invalidate\r\n_\r\n"))
+
+    def test_a_cache_is_dropped_when_another_gateway_falls_silent(self):
+        reader = self.track(self.cluster.port)
+        processes.pause(self.other.process)  # Its connections stay open.
+        self.assertTrue(reader.reply().endswith(b"invalidate\r\n_\r\n"))
+        self.assertFalse(redis_server.is_remembered(reader))
 
     def test_a_cached_value_is_never_old_for_long(self):
         reader = self.track(self.cluster.port)

@@ -283,8 +283,8 @@ class ClusterMode(TwoGateways):
             self.assertEqual(len(client.get_primaries()), gateways)
 
         def list_keys():
-            self.assertEqual(set(client.scan_iter(match="key-*", count=1000)), keys)
-            self.assertEqual(set(client.keys("key-*", target_nodes=client.PRIMARIES)), keys)
+            self.assertEqual(sorted(client.scan_iter(match="key-*", count=1000)), sorted(keys))
+            self.assertEqual(sorted(client.keys("key-*", target_nodes=client.PRIMARIES)), sorted(keys))
 
         self.start_writers("cluster")
         for sig in (signal.SIGKILL, signal.SIGTERM) * ROUNDS:

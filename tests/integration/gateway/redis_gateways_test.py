@@ -4,6 +4,7 @@ Usage: run redis_gateways_test PROGRAMS [unittest arguments]
 """
 
 import hashlib
+import itertools
 import os
 import time
 
@@ -101,34 +102,35 @@ class OneServer(cluster_case.Case):
         self.addCleanup(gateway.kill)
         self.check_watch(gateway.port, gateway.port)
 
-    def test_a_client_with_old_slots_finds_all_keys(self):
+    def test_a_client_with_old_slots_finds_each_key_once(self):
         known = self.start("--cluster-mode")
         wanted = sorted(map(bulk, KEYS))
 
-        def listed():
-            return sorted(key for port in known for key in elements(ask(port, "KEYS", "key-*")))
+        def check(ports):
+            self.assertEqual(sorted(key for port in ports for key in elements(ask(port, "KEYS", "key-*"))), wanted)
+            self.assertEqual(sorted(key for port in ports for key in scan(port)), wanted)
+            self.assertEqual(sum(int(ask(port, "DBSIZE")[1:]) for port in ports), len(wanted))
 
+        self.assertEqual(ask(known[0], "FLUSHALL"), OK)
         self.assertEqual(ask(known[0], "MSET", *(word for key in KEYS for word in (key, 1))), OK)
         scans = [scan(port) for port in known]
         ask(known[0], "CLUSTER", "SLOTS")
-        found = {next(each) for each in scans}
+        found = [key for each in scans for key in itertools.islice(each, 1)]
         third = self.gateways.add()
         self.gateways.wait_until_linked()
-        self.assertEqual(found.union(*scans), set(wanted))
-        self.assertEqual(set(listed()), set(wanted))
+        self.assertEqual(sorted(itertools.chain(found, *scans)), wanted)
+        check(known)
 
         for daemon in self.gateways.daemons.values():
             daemon.stop()
-        for daemon in self.gateways.daemons.values():
+        for daemon in reversed(self.gateways.daemons.values()):
             daemon.start()
         self.gateways.wait_until_linked()
         ask(third, "CLUSTER", "SLOTS")  # Another client.
-        self.assertEqual(set(listed()), set(wanted))
-        count = len(elements(ask(third, "KEYS", "*")))
-        self.wait_for("the gateways agree on the slots, and count each key once",
-                      lambda: sum(int(ask(port, "DBSIZE")[1:]) for port in self.gateways.daemons) == count)
-        self.assertEqual(ask(known[0], "FLUSHALL"), OK)
-        self.assertEqual(ask(third, "KEYS", "*"), b"*0\r\n")
+        check(known)
+        check([*known, third])
+        self.assertEqual(ask(third, "FLUSHALL"), OK)
+        self.assertEqual([ask(port, "KEYS", "*") for port in known], [b"*0\r\n"] * 2)
 
 
 if __name__ == "__main__":
