@@ -1,5 +1,6 @@
 // Writes: admission, append, publication, and waiting for durability. See batch_write.cc for
 // batches, and write_buffer.h for the memtables and the log.
+#include "engine/base/expiry_date.h"
 #include "engine/base/injected_fault.h"
 #include "engine/db/db_impl.h"
 #include "engine/table/table.h"
@@ -43,7 +44,8 @@ absl::Status DBImpl::CheckChange(const Change& change) const {
         return InvalidArgumentError("the head of a value has {} bytes; at most {} are allowed",
                                     change.part.head_bytes, kValueHeadBytesMax);
       }
-      return absl::OkStatus();
+      if (!IsEarlyExpiry(change.expiry_ms)) return absl::OkStatus();
+      return CheckExpiryDate(change.expiry_ms, clock_.WallMillis());
     case ChangeKind::kDelete:
       return absl::OkStatus();
     case ChangeKind::kDeleteRange:

@@ -1,6 +1,7 @@
 #include "engine/db/transaction/transaction_impl.h"
 
 #include "engine/base/epoch.h"
+#include "engine/base/joined_ranges.h"
 #include "engine/db/scan/prefix_bounds.h"
 #include "engine/db/transaction/transaction_iterator.h"
 
@@ -10,17 +11,43 @@
 namespace nokv {
 namespace {
 
-constexpr uint64_t kBytesPerKey = 64;  // Approximate size of a map node.
+constexpr uint64_t kBytesPerKey = 64;      // Approximate size of a map node.
+constexpr size_t kJoinedRangesMax = 1024;  // A commit checks them while other writes wait.
 constexpr int kAttemptsMax = 100;
 
 }  // namespace
 
-absl::Status TransactionImpl::Charge(uint64_t bytes) {
-  charged_bytes_ += bytes;
-  if (charged_bytes_ <= options_.bytes_max) return absl::OkStatus();
+absl::Status TransactionImpl::ChargeWrite(uint64_t bytes) {
+  written_bytes_ += bytes;
+  if (written_bytes_ <= options_.bytes_max) return absl::OkStatus();
   return ResourceExhaustedError(
-      "a transaction that keeps {} bytes; TransactionOptions::bytes_max allows {}", charged_bytes_,
+      "a transaction that writes {} bytes; TransactionOptions::bytes_max allows {}", written_bytes_,
       options_.bytes_max);
+}
+
+// Above the limit, joins all reads to a few ranges, except those that an iterator still extends.
+void TransactionImpl::ChargeRead(uint64_t bytes) {
+  read_bytes_ += bytes;
+  if (read_bytes_ <= options_.bytes_max) return;
+  read_bytes_ = 0;
+  std::map<uint16_t, std::vector<CheckedRange>> by_family;
+  for (const auto& [family, keys] : std::exchange(keys_read_, {})) {
+    for (const std::string& key : keys) by_family[family].push_back({family, key, key + '\0'});
+  }
+  for (std::shared_ptr<CheckedRange>& range : std::exchange(ranges_read_, {})) {
+    if (range.use_count() > 1) {
+      ranges_read_.push_back(std::move(range));
+    } else {
+      by_family[range->family].push_back(std::move(*range));
+    }
+  }
+  for (auto& [family, ranges] : by_family) {
+    JoinRanges(ranges);
+    JoinClosest(ranges, {.ranges_max = kJoinedRangesMax, .bytes_max = options_.bytes_max / 4});
+    for (CheckedRange& range : ranges) {
+      ranges_read_.push_back(std::make_shared<CheckedRange>(std::move(range)));
+    }
+  }
 }
 
 absl::StatusOr<std::optional<std::string>> TransactionImpl::Get(std::string_view key,
@@ -33,19 +60,15 @@ absl::StatusOr<std::optional<std::string>> TransactionImpl::Get(std::string_view
   }
   std::string value;
   ASSIGN_OR_RETURN(const bool is_found, db_.Get({column_family, &snapshot_}, key, &value));
-  std::set<std::string, std::less<>>& keys = keys_read_[column_family.id];
-  if (!keys.contains(key)) {
-    RETURN_IF_ERROR(Charge(key.size() + kBytesPerKey));
-    keys.emplace(key);
-  }
+  if (keys_read_[column_family.id].emplace(key).second) ChargeRead(key.size() + kBytesPerKey);
   if (!is_found) return std::optional<std::string>();
   return std::optional<std::string>(std::move(value));
 }
 
-absl::StatusOr<CheckedRange*> TransactionImpl::AddRange(uint16_t family) {
+absl::StatusOr<std::shared_ptr<CheckedRange>> TransactionImpl::AddRange(CheckedRange range) {
   RETURN_IF_ERROR(end_);
-  RETURN_IF_ERROR(Charge(sizeof(CheckedRange) + kBytesPerKey));
-  return &ranges_read_.emplace_back(CheckedRange{.family = family, .start = {}, .end = {}});
+  ChargeRead(sizeof(CheckedRange) + kBytesPerKey + range.start.size() + range.end.size());
+  return ranges_read_.emplace_back(std::make_shared<CheckedRange>(std::move(range)));
 }
 
 std::unique_ptr<Iterator> TransactionImpl::NewIterator(const IteratorOptions& options) {
@@ -75,12 +98,12 @@ absl::Status TransactionImpl::TryAdd(const Change& given) {
   Writes& writes = writes_[change.column_family.id];
   const auto found = writes.find(change.key);
   if (found == writes.end()) {
-    RETURN_IF_ERROR(Charge(change.key.size() + kBytesPerKey + change.value.size()));
+    RETURN_IF_ERROR(ChargeWrite(change.key.size() + kBytesPerKey + change.value.size()));
     writes.emplace(change.key, Written{change.kind, change.expiry_ms, std::string(change.value)});
     return absl::OkStatus();
   }
-  charged_bytes_ -= found->second.value.size();
-  RETURN_IF_ERROR(Charge(change.value.size()));
+  written_bytes_ -= found->second.value.size();
+  RETURN_IF_ERROR(ChargeWrite(change.value.size()));
   // Copy before assigning, because the new value may be a view of the old one.
   found->second = Written{change.kind, change.expiry_ms, std::string(change.value)};
   return absl::OkStatus();
@@ -100,7 +123,7 @@ absl::Status TransactionImpl::Commit(const WriteOptions& options) {
   for (const auto& [family, keys] : keys_read_) {
     for (const std::string& key : keys) check.AddKey(family, key);
   }
-  for (const CheckedRange& range : ranges_read_) check.AddRange(range);
+  for (const auto& range : ranges_read_) check.AddRange(*range);
 
   // A transaction without writes has nothing to check: all its reads came from one snapshot.
   absl::Status status =
@@ -118,8 +141,7 @@ void TransactionImpl::AddUsedKeys(KeyRanges& keys) const {
   for (const auto& [family, read] : keys_read_) {
     for (const std::string& key : read) keys.AddKey(family, key);
   }
-  for (const CheckedRange& range : ranges_read_)
-    keys.AddRange(range.family, range.start, range.end);
+  for (const auto& range : ranges_read_) keys.AddRange(range->family, range->start, range->end);
 }
 
 absl::Status DBImpl::WriteUnlessChanged(const WriteBatch& batch, const WriteOptions& options,

@@ -9,12 +9,12 @@
 #include "engine/transaction.h"
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv {
 
@@ -60,13 +60,12 @@ class TransactionImpl final : public Transaction {
     return gaps_[family].Pass(run, db_.clock_);
   }
 
-  // Adds a range that was read. The iterator extends it while it moves.
-  absl::StatusOr<CheckedRange*> AddRange(uint16_t family);
-
-  // Counts memory that the transaction uses. Returns ResourceExhausted above the limit.
-  absl::Status Charge(uint64_t bytes);
+  // Adds a range that was read. The iterator extends it while it holds the result.
+  absl::StatusOr<std::shared_ptr<CheckedRange>> AddRange(CheckedRange range);
 
  private:
+  absl::Status ChargeWrite(uint64_t bytes);
+  void ChargeRead(uint64_t bytes);
   absl::Status TryAdd(const Change& given);
 
   DBImpl& db_;
@@ -75,8 +74,9 @@ class TransactionImpl final : public Transaction {
   std::map<uint16_t, Writes> writes_;
   std::map<uint16_t, Gaps> gaps_;  // Their bounds are keys of `writes_`, which limits them.
   std::map<uint16_t, std::set<std::string, std::less<>>> keys_read_;
-  std::deque<CheckedRange> ranges_read_;
-  uint64_t charged_bytes_ = 0;
+  std::vector<std::shared_ptr<CheckedRange>> ranges_read_;
+  uint64_t written_bytes_ = 0;
+  uint64_t read_bytes_ = 0;     // Since the reads were last joined.
   absl::Status write_failure_;  // Error of the first write that could not be added.
   absl::Status end_;            // Error of all calls after the end of the transaction.
 };

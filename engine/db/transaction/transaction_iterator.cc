@@ -26,14 +26,13 @@ absl::Status TransactionIterator::status() const {
 }
 
 bool TransactionIterator::BeginRange(std::string_view start, std::string_view end) {
-  absl::StatusOr<CheckedRange*> range = transaction_.AddRange(options_.column_family.id);
+  auto range =
+      transaction_.AddRange({options_.column_family.id, std::string(start), std::string(end)});
   if (!range.ok()) {
     Leave(range.status());
     return false;
   }
-  range_ = *range;
-  range_->start.assign(start);
-  range_->end.assign(end);
+  range_ = *std::move(range);
   return true;
 }
 
@@ -152,9 +151,6 @@ void TransactionIterator::FindBackward(Writes::const_iterator own) {
 }
 
 void TransactionIterator::Stand(std::string_view key, const Written* own) {
-  if (absl::Status charged = transaction_.Charge(key.size()); !charged.ok()) {
-    return Leave(std::move(charged));
-  }
   key_.assign(key);
   own_ = own;
   is_valid_ = true;

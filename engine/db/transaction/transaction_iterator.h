@@ -63,7 +63,7 @@ class TransactionIterator final : public Iterator {
   const std::unique_ptr<Iterator> base_;
   const Writes& writes_;
   const IteratorOptions options_;
-  CheckedRange* range_ = nullptr;
+  std::shared_ptr<CheckedRange> range_;
   absl::Status status_;
   bool is_valid_ = false;
   // True if `base_` is at the first row at or after `key_`. False if it is at the last row at or

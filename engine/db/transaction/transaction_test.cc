@@ -251,12 +251,40 @@ TEST_CASE("errors of writes are returned by the commit, which changes nothing", 
             for (int i = 0; i < 100; ++i) transaction.Set("a", std::string(500, 'x'));
           }).ok());
   REQUIRE(bench.Get("k") == "2");
+}
 
-  const auto reader = bench.db->BeginTransaction({.bytes_max = 1000});
-  absl::Status status;
-  int reads = 0;
-  while (status.ok() && ++reads < 100) status = reader->Get(fmt::format("key{}", reads)).status();
-  REQUIRE(absl::IsResourceExhausted(status));
+TEST_CASE("reads above the limit of a transaction become ranges, which still conflict", "[db]") {
+  TestDatabase bench;
+  bench.Open();
+  for (int i = 0; i < 300; ++i) REQUIRE(bench.db->Set(fmt::format("row{:03}", i), "v").ok());
+  const auto transaction = bench.db->BeginTransaction({.bytes_max = 1000});
+  std::unique_ptr<Iterator> rows = transaction->NewIterator();
+  for (rows->Seek("row"); rows->Valid(); rows->Next()) {
+    const std::string number(rows->key().substr(3));
+    REQUIRE(transaction->Get("a" + number).ok());
+    transaction->NewIterator({.prefix = "b" + number})->SeekToFirst();
+  }
+  REQUIRE(rows->status().ok());
+  rows.reset();
+  const std::string changed = GENERATE("a000", "a150", "b007x", "row299x", "other");
+  REQUIRE(bench.db->Set(changed, "new").ok());
+  transaction->Set("k", "1");
+  REQUIRE(transaction->Commit().code() ==
+          (changed == "other" ? absl::StatusCode::kOk : absl::StatusCode::kAborted));
+}
+
+TEST_CASE("a duration as an expiry date is refused", "[db]") {
+  TestDatabase bench;
+  bench.Open();
+  REQUIRE(bench.db->Set("k", "old").ok());
+  WriteBatch batch;
+  batch.SetWithExpiry("k", "new", 3'600'000);
+  CHECK(absl::IsInvalidArgument(bench.db->Write(batch)));
+  const auto transaction = bench.db->BeginTransaction();
+  transaction->SetWithExpiry("k", "new", bench.clock.WallMillis() / 1000 + 3600);
+  CHECK(absl::IsInvalidArgument(transaction->Commit()));
+  CHECK(absl::IsInvalidArgument((*bench.db->NewBulkLoad())->SetWithExpiry("k", "new", 1)));
+  CHECK(bench.Get("k") == "old");
 }
 
 TEST_CASE("RunTransaction() begins again after a conflict", "[db]") {
