@@ -28,7 +28,7 @@ constexpr size_t kInputBytesMax = 3 * client::kTransactionBytesMax;
 constexpr size_t kReadBytes = 64 << 10;
 
 struct TxnFlags : ClusterFlags {
-  bool is_serializable = false;
+  bool is_snapshot = false;
   bool takes_turn = false;
 };
 
@@ -220,10 +220,10 @@ client::TransactionOptions TxnOptionsOf(const TxnFlags& flags,
                                         absl::Duration timeout) {
   client::TransactionOptions options{.timeout = timeout};
   client::TurnKeys& turn = options.turn;
+  if (flags.is_snapshot) options.isolation = client::Isolation::kSnapshot;
   for (const auto& [number, line] : lines) {
     // A check must still hold at the commit.
-    if (flags.is_serializable || line.verb == "check")
-      options.isolation = client::Isolation::kSerializable;
+    if (line.verb == "check") options.isolation = client::Isolation::kSerializable;
     if (!flags.takes_turn) continue;
     const bool is_read = HasVerb(line, {"get", "check", "count"});
     if (line.range) {
@@ -269,8 +269,14 @@ void AddTxn(CLI::App& app, Action& chosen) {
                      [flags, &chosen] { chosen = [flags] { return Txn(*flags); }; });
   AddClusterFlags(command, *flags);
   AddJsonFlag(command, *flags);
-  command.add_flag("--serializable", flags->is_serializable,
-                   "Fail if another transaction changes a key that this one has read");
+  CLI::Option* const serializable =
+      command.add_flag("--serializable")
+          ->description(
+              "Fail if another transaction changes a key that this one has read (default)");
+  command
+      .add_flag("--snapshot-isolation", flags->is_snapshot,
+                "Fail only if another transaction changes a key that this one writes")
+      ->excludes(serializable);
   command.add_flag("--turn", flags->takes_turn, "First wait for a turn on all keys of the input");
   command.footer(
       "More lines: insert KEY VALUE, check KEY VALUE, add KEY NUMBER, count PREFIX,\n"

@@ -87,7 +87,8 @@ def _try_transfer(cluster: Cluster, names: tuple[str, str], amount: int, losses:
         raise TransferError(f"{names[0]} has only {old[0]}")
     new = [old[0] - amount, old[1] + amount]
     # If the reply is lost, call() sends the same request to another store. It is applied only once.
-    commit = txn.CommitRequest(start_ts=begun.start_ts, turn=begun.turn, will_take_turn=True)
+    commit = txn.CommitRequest(start_ts=begun.start_ts, reads=txn.Reads(keys=keys),
+                               turn=begun.turn, will_take_turn=True)
     for key, balance in zip(keys, new):
         commit.mutations.add(kind=txn.MUTATION_KIND_PUT, key=key, value=str(balance).encode())
     return cluster.call("Commit", commit, deadline).commit_ts

@@ -58,6 +58,26 @@ TEST_CASE("a version that a store was told survives a power cut", "[pd][server][
   REQUIRE(Report(*driver, 2, 0).refusal.has_value());
 }
 
+TEST_CASE("commit marks begin above the timestamps of older stores, and stay there",
+          "[pd][server]") {
+  Machine machine;
+  uint64_t marks_ts = 0;
+  {
+    const auto driver = machine.Open();
+    REQUIRE(*driver->Bootstrap({kRegion}));
+    Report(*driver, 1, kCommitMarksVersion);
+    Report(*driver, 2, kCommitMarksVersion - 1);
+    const uint64_t old_ts = driver->GetTimestamps(100)->last();
+    REQUIRE(driver->commit_marks_ts() == 0);
+    Report(*driver, 2, kCommitMarksVersion);
+    marks_ts = driver->commit_marks_ts();
+    REQUIRE(marks_ts > old_ts);
+    machine.disk.PowerCut(machine.random, vfs::PowerCutMode::kKeepNothing);
+  }
+  machine.executor.Clear();
+  REQUIRE(machine.Open()->commit_marks_ts() == marks_ts);
+}
+
 TEST_CASE("PD says which stores hold the version back", "[pd][server]") {
   Machine machine;
   const auto driver = machine.Open();

@@ -228,8 +228,8 @@ TEST_CASE("very many calls for timestamps are no large request, which PD might r
   }
   f.world.time.RunFor(absl::Seconds(1));
   REQUIRE(drawn == kDraws);
-  // One timestamp in the first call, then the 256 exact ones of 16,384 in each call.
-  REQUIRE(f.world.tso_calls - calls_before == 1 + (kDraws - 1 + 255) / 256);
+  // One timestamp in the first call, then the 128 starts among 16,384 in each call.
+  REQUIRE(f.world.tso_calls - calls_before == 1 + (kDraws - 1 + 127) / 128);
 }
 
 TEST_CASE("a write that follows another needs no question to PD first", "[client]") {

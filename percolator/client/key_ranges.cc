@@ -26,15 +26,16 @@ void ShortenBound(std::string& bound) {
   if (!shorter.empty()) bound = std::move(shorter);
 }
 
-void JoinRanges(std::vector<KeyRange>& ranges) {
-  std::sort(ranges.begin(), ranges.end(),
-            [](const KeyRange& a, const KeyRange& b) { return a.start < b.start; });
+void JoinManyReads(std::vector<std::string>& keys, std::vector<KeyRange>& ranges) {
+  if (keys.size() + ranges.size() <= kTransactionReadsMax) return;
+  for (const std::string& key : keys) ranges.push_back({.start = key, .end = key + '\0'});
+  keys.clear();
+  JoinRanges(ranges);
+  // A check reads all keys in the joined gaps, so most gaps should stay.
+  JoinClosest(ranges, {.ranges_max = kTransactionReadsMax / 2, .bytes_max = SIZE_MAX});
   for (KeyRange& range : std::exchange(ranges, {})) {
-    if (ranges.empty() || (!ranges.back().end.empty() && ranges.back().end < range.start)) {
-      ranges.push_back(std::move(range));
-    } else if (range.end.empty() || !IsInRange(ranges.back(), range.end)) {
-      ranges.back().end = std::move(range.end);
-    }
+    IsSingleKey(range) ? keys.push_back(std::move(range.start))
+                       : ranges.push_back(std::move(range));
   }
 }
 

@@ -3,6 +3,7 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include "engine/base/joined_ranges.h"
 #include "engine/base/status.h"
 #include "percolator/client/commit.h"
 
@@ -25,8 +26,8 @@ void EndBeforeSystemKeys(KeyRange& range);
 // replaces it with a shorter bound that lies between the same keys.
 void ShortenBound(std::string& bound);
 
-// Sorts the ranges, and joins those that overlap or touch.
-void JoinRanges(std::vector<KeyRange>& ranges);
+// Above kTransactionReadsMax keys and ranges, joins close ones until half as many are left.
+void JoinManyReads(std::vector<std::string>& keys, std::vector<KeyRange>& ranges);
 
 // `ranges` must have passed JoinRanges().
 bool IsInRanges(const std::vector<KeyRange>& ranges, std::string_view key);

@@ -1,5 +1,6 @@
 // Commits with checks, deleted ranges, times to live and a snapshot of their own.
 #include "percolator/client/cause.h"
+#include "percolator/client/operations/prepare_commit.h"
 #include "percolator/client/testing/test_fixture.h"
 
 #include <catch2/catch.hpp>
@@ -121,7 +122,8 @@ TEST_CASE("a later repeat of a commit with a time to live is the same commit", "
   f.world.time.RunFor(absl::Seconds(2));
   CHECK(f.Get("a") == "(absent)");
   CHECK(f.Run(late) == "conflict on a");
-  std::swap(request.mutations[0].ttl_ms, request.mutations[0].expiry_ms);
+  CHECK(HashOf(request.mutations) != HashOf({{.key = "a", .value = "1", .expiry_ms = 9000}}));
+  request.mutations[0] = {.key = "a", .value = "1", .expiry_ms = request.start.millis() + 9000};
   CHECK(CauseOf(f.blocking.Commit(request).status()) == Cause::kOtherMutations);
 }
 
@@ -139,6 +141,47 @@ TEST_CASE("a commit with its own snapshot takes a turn after two losses", "[clie
   CHECK(f.Run({.mutations = {{.key = "a", .value = "1"}}, .takes_snapshot = true}) == "committed");
   CHECK(losses == kLossesBeforeTurn);
   CHECK(f.Get("a") == "1");
+}
+
+TEST_CASE("a deleted range leaves no delete of a key that was not there", "[client][plan]") {
+  Planning f;
+  const bool is_there = GENERATE(false, true);
+  if (is_there) f.Put("m/", "1");
+  f.Put("m/1", "1");
+  uint64_t hash = 0;
+  std::vector<std::string> deleted;
+  f.world.fate = [&](const std::string&, const kv::v1::Command& command) {
+    for (const kv::v1::Mutation& mutation : command.prewrite().mutations()) {
+      hash = command.prewrite().mutations_hash();
+      if (mutation.kind() == kv::v1::MUTATION_KIND_DELETE) deleted.push_back(mutation.key());
+    }
+    return TestWorld::Fate::kArrives;
+  };
+  const CommitRequest request{.start = f.Now(), .delete_ranges = {PrefixRange("m/")}};
+  CHECK(f.Run(request) == "committed");
+  CHECK(f.HasCommitted(request));
+  CHECK(deleted ==
+        (is_there ? std::vector<std::string>{"m/", "m/1"} : std::vector{std::string("m/1")}));
+  // A repeat at an older store, which deletes both keys, is the same transaction.
+  constexpr Mutation::Kind kDelete = Mutation::Kind::kDelete;
+  CHECK(hash == HashOf({{.kind = kDelete, .key = "m/"}, {.kind = kDelete, .key = "m/1"}}));
+}
+
+TEST_CASE("a commit timestamp identifies nothing, unless an older store may have issued it",
+          "[client][plan]") {
+  Planning f;
+  const auto outcome = f.blocking.Commit({.start = f.Now(), .mutations = kAcross});
+  const mvcc::Timestamp version = std::get<Committed>(*outcome).at;
+  const bool is_old = GENERATE(false, true);
+  f.world.commit_marks_ts = version.bits() + (is_old ? 1 : 0);
+  f.Now();
+  const auto is_refused = [](const auto& result) {
+    return absl::IsInvalidArgument(result.status());
+  };
+  CHECK(is_refused(f.blocking.Commit({.start = version, .mutations = {{.key = "b"}}})) != is_old);
+  CHECK(is_refused(f.blocking.Write({.key = "c", .snapshot = version})) != is_old);
+  CHECK(is_refused(f.blocking.Write({.key = "d", .id = version})) != is_old);
+  CHECK(is_refused(f.blocking.GetStatus({.primary = "b", .start = version})) != is_old);
 }
 
 }  // namespace

@@ -1,14 +1,12 @@
-// Remembers what a serializable transaction has read: keys and ranges. Merges ranges that overlap
-// or touch.
+// Remembers what a serializable transaction has read: keys and ranges. Very many of them are
+// joined to fewer ranges.
 //
 // Thread-safety: none.
 #pragma once
 
-#include "engine/base/status.h"
 #include "percolator/client/commit.h"
 #include "percolator/client/write_buffer.h"
 
-#include <cstddef>
 #include <map>
 #include <string>
 #include <string_view>
@@ -18,19 +16,18 @@ namespace nokv::client {
 
 class ReadSet {
  public:
-  // ResourceExhausted if the transaction has read too many keys and ranges.
-  absl::Status AddKey(std::string_view key, bool has_expiry);
-  absl::Status AddRange(KeyRange range);
+  void AddKey(std::string_view key, bool has_expiry);
+  void AddRange(KeyRange range);
 
   // Moves the reads into `request`. Leaves out keys that the transaction also writes, because the
   // prewrite checks them. Keys with an expiry stay, because the prewrite does not check expiry.
   void MoveTo(const WriteBuffer& writes, CommitRequest& request);
 
  private:
-  absl::Status CheckSize() const;
+  void Shrink();
 
   std::map<std::string, bool, std::less<>> keys_;  // Whether the value had an expiry.
-  std::map<std::string, std::string> ranges_;      // Maps start to end. An empty end has no bound.
+  std::vector<KeyRange> ranges_;
 };
 
 }  // namespace nokv::client

@@ -28,7 +28,7 @@ absl::StatusOr<mvcc::Timestamp> CommitTimestampOf(const absl::StatusOr<CommitOut
   if (const auto* conflict = std::get_if<Conflict>(&*outcome)) {
     return AbortedError(
         "key {} was written or locked by another transaction, so nothing was written; run it "
-        "again. Two locks of a key conflict: to share it, use serializable reads",
+        "again. Two locks of a key conflict: to share it, only read it",
         mvcc::ShowKey(conflict->key));
   }
   return AbortedError("the transaction's locks expired, so nothing was written");
@@ -104,7 +104,7 @@ absl::StatusOr<std::optional<std::string>> Transaction::State::Get(std::string_v
                      client_.Get({.key = std::string(key), .at = start_, .timeout = TimeLeft()},
                                  std::move(done));
                    }));
-  RETURN_IF_ERROR(NoteRead(key, value));
+  NoteRead(key, value);
   if (!value) return std::optional<std::string>();
   return std::optional<std::string>(std::move(value->bytes));
 }
@@ -125,15 +125,15 @@ absl::StatusOr<std::vector<std::optional<std::string>>> Transaction::State::Batc
       if (own->has_value()) answers[i] = **own;
       continue;
     }
-    RETURN_IF_ERROR(NoteRead(keys[i], value));
+    NoteRead(keys[i], value);
     if (value) answers[i] = std::move(value->bytes);
   }
   return answers;
 }
 
-absl::Status Transaction::State::NoteRead(std::string_view key, const std::optional<Value>& value) {
+void Transaction::State::NoteRead(std::string_view key, const std::optional<Value>& value) {
   if (footprint != nullptr) footprint->NoteRead(key);
-  return is_serializable() ? reads_.AddKey(key, value && value->expiry_ms != 0) : absl::OkStatus();
+  if (is_serializable()) reads_.AddKey(key, value && value->expiry_ms != 0);
 }
 
 absl::StatusOr<ScanPage> Transaction::State::Scan(const RangeRequest& request) {
@@ -151,7 +151,7 @@ absl::StatusOr<ScanPage> Transaction::State::Scan(const RangeRequest& request) {
   // The next attempt may find its rows further on. But a turn without a bound would stop everybody.
   const bool is_open = (request.is_reverse ? asked.start : asked.end).empty();
   if (footprint != nullptr) footprint->NoteScan(is_open ? read : asked);
-  if (is_serializable()) RETURN_IF_ERROR(reads_.AddRange(std::move(read)));
+  if (is_serializable()) reads_.AddRange(std::move(read));
   return found;
 }
 
@@ -170,8 +170,7 @@ absl::StatusOr<uint64_t> Transaction::State::DeleteRange(const KeyRange& range, 
     RETURN_IF_ERROR(CheckDeletedRange(range, ++count, bytes));
   }
   RETURN_IF_ERROR(rows.status());
-  if (!mvcc::Injected(mvcc::Fault::kDeleteRangeMissesInsert))
-    RETURN_IF_ERROR(reads_.AddRange(range));
+  if (!mvcc::Injected(mvcc::Fault::kDeleteRangeMissesInsert)) reads_.AddRange(range);
   for (const std::string& key : keys) RETURN_IF_ERROR(writes.Delete(key));
   return keys.size();
 }
@@ -248,7 +247,6 @@ absl::StatusOr<mvcc::Timestamp> Transaction::State::Commit() {
   if (absl::Status status = TakeSnapshot(); !status.ok()) return EndCommit(std::move(status));
   CommitRequest request{.start = start_, .timeout = TimeLeft(), .is_only_call = true};
   reads_.MoveTo(writes, request);
-  request.is_serializable = is_serializable() || !request.read_ranges.empty();  // Deleted ranges.
   {
     MutexLock lock(mutex_);
     if (phase_ != Phase::kOpen)

@@ -74,7 +74,7 @@ class Transaction::State {
   absl::Status TakeFirstTurn(const std::vector<std::string>& for_update);
   absl::Status AwaitTurn(const TurnKeys& keys,
                          const std::function<void(uint64_t, Done<Turn>)>& ask);
-  absl::Status NoteRead(std::string_view key, const std::optional<Value>& value);
+  void NoteRead(std::string_view key, const std::optional<Value>& value);
   absl::StatusOr<mvcc::Timestamp> EndCommit(absl::StatusOr<mvcc::Timestamp> outcome);
   void GiveTurnsBack();
   absl::Duration TimeLeft() const;

@@ -1,6 +1,7 @@
 // Tests of the public interface of Transaction.
 #include "percolator/client/transaction.h"
 
+#include "percolator/client/key_ranges.h"
 #include "percolator/client/read_set.h"
 #include "percolator/client/testing/test_fixture.h"
 
@@ -246,13 +247,12 @@ TEST_CASE("a key that was read for update must not change", "[client][txn]") {
   REQUIRE(f.Get("z") == "(absent)");
 }
 
-TEST_CASE("a serializable transaction notices what others did to its reads", "[client][txn]") {
+TEST_CASE("by default a transaction notices what others did to its reads", "[client][txn]") {
   Shop f;
   f.Put("a", "1");
   f.Put("i", "1");
-  const Isolation isolation = GENERATE(Isolation::kSnapshot, Isolation::kSerializable);
-  const bool is_strict = isolation == Isolation::kSerializable;
-  Transaction transaction = f.Begin({.isolation = isolation});
+  const bool is_strict = GENERATE(true, false);
+  Transaction transaction = is_strict ? f.Begin() : f.Begin({.isolation = Isolation::kSnapshot});
   SECTION("of a key") {
     REQUIRE(f.Show(transaction.Get("a")) == "1");
     f.Put("a", "2");
@@ -319,11 +319,11 @@ TEST_CASE("ranges that were read are merged where they touch", "[client][txn]") 
                                                      {"d", "h"},
                                                      {"y", "z"},
                                                      {"gg", "h"}}) {
-    REQUIRE_OK(reads.AddRange(range));
+    reads.AddRange(range);
   }
-  REQUIRE_OK(reads.AddKey("k", false));
-  REQUIRE_OK(reads.AddKey("l", false));
-  REQUIRE_OK(reads.AddKey("m", true));
+  reads.AddKey("k", false);
+  reads.AddKey("l", false);
+  reads.AddKey("m", true);
   WriteBuffer writes;
   REQUIRE_OK(writes.Put("l", "1", 0));
   REQUIRE_OK(writes.Put("m", "1", 0));
@@ -331,6 +331,23 @@ TEST_CASE("ranges that were read are merged where they touch", "[client][txn]") 
   reads.MoveTo(writes, request);
   REQUIRE(request.read_ranges == std::vector<KeyRange>{{"a", "b"}, {"c", "i"}, {"x", ""}});
   REQUIRE(request.read_keys == std::vector<std::string>{"k", "m"});
+}
+
+TEST_CASE("too many reads become ranges that still cover them all", "[client][txn]") {
+  ReadSet reads;
+  const auto key_of = [](size_t i) { return fmt::format("{}/{:06}", i % 2 == 0 ? "a" : "z", i); };
+  for (size_t i = 0; i <= kTransactionReadsMax; ++i) reads.AddKey(key_of(i), false);
+  CommitRequest request;
+  reads.MoveTo(WriteBuffer(), request);
+  CHECK(request.read_keys.size() + request.read_ranges.size() == kTransactionReadsMax / 2);
+  CHECK_FALSE(IsInRanges(request.read_ranges, "m"));
+  size_t covered = 0;
+  for (size_t i = 0; i <= kTransactionReadsMax; ++i) {
+    const std::string key = key_of(i);
+    const bool is_single = std::ranges::binary_search(request.read_keys, key);
+    covered += is_single || IsInRanges(request.read_ranges, key) ? 1 : 0;
+  }
+  CHECK(covered == kTransactionReadsMax + 1);
 }
 
 }  // namespace

@@ -39,8 +39,8 @@ class Checker {
   Obstacle CheckVersion(std::string_view key, const std::optional<Version>& version) const {
     if (!version.has_value()) return std::nullopt;
     const uint64_t expiry_ms = version->write.expiry_ms;
-    const bool has_expired =
-        expiry_ms > check_.start.millis() && expiry_ms <= check_.commit.millis();
+    const bool has_expired = !check_.ignores_expiry && expiry_ms > check_.start.millis() &&
+                             expiry_ms <= check_.commit.millis();
     if (version->commit <= check_.start && !has_expired) return std::nullopt;
     return Conflict{
         .key = std::string(key), .start = version->write.start, .commit = version->commit};
@@ -114,9 +114,10 @@ absl::StatusOr<Obstacle> Checker::CheckRange(const KeyRange& range, std::string*
     }
     is_first = false;
     known = FindEmptyRange(check_.empty, key);
-    if (known != nullptr) {
+    if (known != nullptr || check_.skipped.Contains(key)) {
       ++records_;
-      writes->Seek(KeyPrefix(known->end));
+      const std::string next = known != nullptr ? known->end : check_.skipped.End(key);
+      writes->Seek(KeyPrefix(next.empty() ? NextUserKey(key) : next));
       continue;
     }
     VersionWalk walk(snapshot_, *writes, prefix, records_);

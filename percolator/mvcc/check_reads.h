@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "percolator/mvcc/key_past.h"
 #include "percolator/mvcc/reader.h"
+#include "percolator/mvcc/skipped_keys.h"
 #include "percolator/mvcc/snapshot.h"
 
 #include <cstddef>
@@ -36,6 +37,8 @@ struct ReadCheck {
   uint64_t locks_max = 64 << 10;    // Limit of locks to read in all ranges together.
   // As `ScanRequest::empty`, for a reader at `start`.
   std::span<const EmptyRange> empty = {};
+  SkippedKeys skipped = {};  // Only for `ranges`.
+  bool ignores_expiry = false;
 };
 
 // All reads checked so far are unchanged. If a limit was reached, `keys` and `ranges` count only

@@ -1,12 +1,15 @@
 #include "percolator/service/permissions.h"
 
+#include "percolator/client/key_ranges.h"
 #include "percolator/client/operations/turn_plan.h"
 #include "percolator/service/failure.h"
 #include "percolator/service/operations.h"
+#include "percolator/service/requests.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace nokv::txn {
 namespace {
@@ -22,6 +25,20 @@ absl::Status MayWrite(const users::Caller& caller, std::string_view key) {
 template <typename Range>
 absl::Status MayReadRange(const users::Caller& caller, const Range& range) {
   return TranslateRefusal(caller.CheckRead(range.start_key(), range.end_key()), range.start_key());
+}
+
+// The commit joins very many reads, and a conflict would show a key between them.
+absl::Status MayReadJoined(const users::Caller& caller, const v1::Reads& reads) {
+  if (reads.keys_size() + reads.ranges_size() <= int{client::kTransactionReadsMax}) {
+    return absl::OkStatus();
+  }
+  std::vector<std::string> keys(reads.keys().begin(), reads.keys().end());
+  std::vector<client::KeyRange> ranges = RangesOf(reads.ranges());
+  client::JoinManyReads(keys, ranges);
+  for (const client::KeyRange& range : ranges) {
+    RETURN_IF_ERROR(TranslateRefusal(caller.CheckRead(range.start, range.end), range.start));
+  }
+  return absl::OkStatus();
 }
 
 // The count of deleted keys, and the key of a conflict, tell what a range has held.
@@ -105,7 +122,7 @@ absl::Status CheckPermitted(const users::Caller& caller, const v1::CommitRequest
   for (const v1::KeyRange& range : request.reads().ranges()) {
     RETURN_IF_ERROR(MayReadRange(caller, range));
   }
-  return absl::OkStatus();
+  return MayReadJoined(caller, request.reads());
 }
 
 absl::Status CheckPermitted(const users::Caller& caller, const v1::GetStatusRequest& request) {

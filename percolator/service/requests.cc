@@ -22,18 +22,6 @@ absl::Status CheckTtl(const std::string& key, uint64_t ttl_ms) {
       key, fmt::format("ttl_ms is {}; 1 to {} are allowed", ttl_ms, client::kTtlMillisMax));
 }
 
-// Leaves out ranges that can have no key of a client. A scan accepts them too.
-std::vector<client::KeyRange> RangesOf(
-    const google::protobuf::RepeatedPtrField<v1::KeyRange>& from) {
-  std::vector<client::KeyRange> ranges;
-  for (const v1::KeyRange& range : from) {
-    const bool is_empty = range.start_key().starts_with('\xff') ||
-                          (!range.end_key().empty() && range.start_key() >= range.end_key());
-    if (!is_empty) ranges.push_back({.start = range.start_key(), .end = range.end_key()});
-  }
-  return ranges;
-}
-
 absl::StatusOr<client::Mutation::Kind> KindOf(const v1::Mutation& mutation) {
   switch (mutation.kind()) {
     case v1::MUTATION_KIND_PUT:
@@ -112,6 +100,17 @@ absl::Status MoveMutation(const client::Client& client, v1::Mutation& from,
 
 }  // namespace
 
+std::vector<client::KeyRange> RangesOf(
+    const google::protobuf::RepeatedPtrField<v1::KeyRange>& from) {
+  std::vector<client::KeyRange> ranges;
+  for (const v1::KeyRange& range : from) {
+    const bool is_empty = range.start_key().starts_with('\xff') ||
+                          (!range.end_key().empty() && range.start_key() >= range.end_key());
+    if (!is_empty) ranges.push_back({.start = range.start_key(), .end = range.end_key()});
+  }
+  return ranges;
+}
+
 absl::Status CheckKey(const client::Client& client, const std::string& key) {
   const absl::Status status = client.CheckKey(key);
   if (status.ok()) return status;
@@ -170,7 +169,6 @@ absl::Status MoveCommit(const client::Client& client, v1::CommitRequest& from,
   for (v1::Mutation& mutation : *from.mutable_mutations()) {
     RETURN_IF_ERROR(MoveMutation(client, mutation, to));
   }
-  to.is_serializable = from.has_reads();
   for (std::string& key : *from.mutable_reads()->mutable_keys()) {
     RETURN_IF_ERROR(CheckKey(client, key));
     to.read_keys.push_back(std::move(key));

@@ -11,8 +11,13 @@
 #include "proto/txn.pb.h"
 
 #include <string>
+#include <vector>
 
 namespace nokv::txn {
+
+// Leaves out ranges that can have no key of a client. A scan accepts them too.
+std::vector<client::KeyRange> RangesOf(
+    const google::protobuf::RepeatedPtrField<v1::KeyRange>& from);
 
 absl::Status CheckKey(const client::Client& client, const std::string& key);
 

@@ -282,6 +282,7 @@ bool ReadsHalfOfTransaction() {
   commit.add_keys("a");
   commit.set_start_ts(start);
   commit.set_commit_ts(cluster.GetTimestamp());
+  commit.set_trust_commit_ts(true);
   commit.set_mutations_hash(1);
   REQUIRE(run(command)->result().commit().has_done());
   cluster.node(leader).holds_reads = false;

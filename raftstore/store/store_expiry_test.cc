@@ -126,6 +126,16 @@ TEST_CASE("while PD has not told the time, what may have expired is not answered
   REQUIRE_FALSE(IsThere(cluster, "k"));
 }
 
+TEST_CASE("a duration as an expiry date is refused", "[store][expiry]") {
+  TestCluster cluster;
+  const StoreId leader = cluster.Leader();
+  kv::v1::Command command = cluster.PutCommand(leader, "k", "v", cluster.GetTimestamp());
+  command.mutable_prewrite()->mutable_mutations(0)->set_expiry_ms(kHourMs);
+  const ReplyPtr reply = cluster.Submit(leader, command);
+  cluster.Settle();
+  CHECK_THAT(reply->prewrite().region_error().message(), Catch::Contains("before September 2001"));
+}
+
 TEST_CASE("while PD is away, time goes on", "[store][expiry]") {
   TestCluster cluster;
   PutUntil(cluster, "k", DriverMs(cluster) + 5'000);

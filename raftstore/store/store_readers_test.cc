@@ -97,6 +97,7 @@ void Commit(TestCluster& cluster, const std::string& key, uint64_t start) {
   request.add_keys(key);
   request.set_start_ts(start);
   request.set_commit_ts(cluster.GetTimestamp());
+  request.set_trust_commit_ts(true);
   request.set_mutations_hash(kHash);
   const ReplyPtr reply = cluster.Submit(leader, command);
   cluster.Settle();

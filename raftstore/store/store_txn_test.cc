@@ -40,6 +40,7 @@ class Txns {
                   request.add_keys(std::string(key));
                   request.set_start_ts(start);
                   request.set_commit_ts(commit);
+                  request.set_trust_commit_ts(true);
                   request.set_mutations_hash(kHash);
                 })
         .commit();
@@ -222,6 +223,7 @@ TEST_CASE("all locks of a transaction in a region are resolved at once", "[store
                                                    *request.mutable_context() = std::move(context);
                                                    request.set_start_ts(start);
                                                    request.set_commit_ts(commit);
+                                                   request.set_trust_commit_ts(true);
                                                    request.set_mutations_hash(kHash);
                                                  })
                                            .resolve_lock()

@@ -57,6 +57,7 @@ class LockCleaner::Call final : public PartedCall {
   void Fill(size_t begin, size_t end, Request& request) const {
     SetTransaction(cleaning_.transaction, request);
     request.set_commit_ts(cleaning_.commit.bits());
+    request.set_trust_commit_ts(true);
     for (size_t i = begin; i < end; ++i) request.add_keys(cleaning_.keys[i]);
   }
 
@@ -112,6 +113,7 @@ void LockCleaner::SendRegion(const MetLock& lock, mvcc::Timestamp commit, uint64
   SetTransaction(lock.transaction, request);
   request.set_primary_key(lock.primary);
   request.set_commit_ts(commit.bits());
+  request.set_trust_commit_ts(true);
   Send(core_, std::move(call), [=, this](const absl::StatusOr<kv::v1::CommandResult>& result) {
     const bool goes_on = result.ok() && result->resolve_lock().done().has_more() &&
                          result->resolve_lock().done().resolved_locks() > 0;

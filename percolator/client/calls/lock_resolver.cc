@@ -167,6 +167,7 @@ void LockResolver::Resolve(const MetLock& lock, const OtherStatus& status, bool 
   kv::v1::ResolveLockRequest& request = *call.command.mutable_resolve_lock();
   SetTransaction(lock.transaction, request);
   request.set_commit_ts(status.commit.bits());
+  request.set_trust_commit_ts(true);
   if (is_of_many_keys && lock.txn_size > 1) {
     request.set_primary_key(lock.primary);
   } else {

@@ -71,9 +71,11 @@ void StatusSource::Ask(const MetLock& lock, mvcc::Timestamp reader, uint64_t dea
     return environment.After(absl::Nanoseconds(static_cast<int64_t>(left_nanos)),
                              [this, id] { EndLate(id); });
   }
-  core_.timestamps.Get(deadline_nanos, [this, id](const absl::StatusOr<mvcc::Timestamp>& now) {
-    now.ok() ? AskPrimary(id, *now) : Take(id, now.status());
-  });
+  // A transaction that is pushed commits at this timestamp.
+  core_.timestamps.GetForCommit(deadline_nanos,
+                                [this, id](const absl::StatusOr<mvcc::Timestamp>& now) {
+                                  now.ok() ? AskPrimary(id, *now) : Take(id, now.status());
+                                });
 }
 
 void StatusSource::AskPrimary(uint64_t id, mvcc::Timestamp now) {

@@ -1,8 +1,10 @@
 #include "percolator/client/client.h"
 
+#include "engine/base/expiry_date.h"
 #include "percolator/client/calls/core.h"
 #include "percolator/client/calls/operation.h"
 #include "percolator/client/cause.h"
+#include "percolator/client/key_ranges.h"
 #include "percolator/client/operations/planned_commit.h"
 #include "percolator/client/operations/prepare_commit.h"
 #include "percolator/client/operations/turns.h"
@@ -58,7 +60,14 @@ void Client::Commit(CommitRequest request, Done<CommitOutcome> done) {
     gate_->EnterFromUser([&] { done = KeepTurnDuring(*core_, turn, request, std::move(done)); });
   }
   // Sorting and hashing a large transaction takes long, so do it without the client's lock.
-  const absl::Status check = Prepare(request, core_->environment.options.key_owner);
+  JoinManyReads(request.read_keys, request.read_ranges);
+  const mvcc::KeyOwner owner = core_->environment.options.key_owner;
+  absl::Status check = Prepare(request, owner);
+  for (const Mutation& mutation : request.mutations) {
+    if (IsEarlyExpiry(mutation.expiry_ms) && owner == mvcc::KeyOwner::kClient) {
+      check.Update(CheckExpiryDate(mutation.expiry_ms, clock().WallMillis()));
+    }
+  }
   if (check.ok() && NeedsPlan(request)) {
     return gate_->EnterFromUser(
         [&] { StartPlannedCommit(*core_, std::move(request), std::move(done)); });

@@ -100,11 +100,11 @@ void CommitCall::Begin(const LargeWrites::Ticket& ticket) {
   };
   const bool is_fresh = environment.pd_clock.IsFresh(kDriverTimeAge, now_nanos);
   if (is_fresh && !mvcc::Injected(mvcc::Fault::kEarlyCommitTimestamp)) {
-    return core_.timestamps.CheckGiven(request_.start, deadline_nanos(), start);
+    return core_.timestamps.CheckStart(request_.start, deadline_nanos(), start);
   }
   core_.timestamps.Get(deadline_nanos(), [this, start](const absl::StatusOr<mvcc::Timestamp>& now) {
     if (!now.ok()) return start(now.status());
-    core_.timestamps.CheckGiven(request_.start, deadline_nanos(), start);
+    core_.timestamps.CheckStart(request_.start, deadline_nanos(), start);
   });
 }
 

@@ -48,6 +48,7 @@ class CommitCall::PrimaryCommit final : public RegionCall {
     }
     SetTransaction(whole_->transaction_, request);
     request.set_commit_ts(commit_.bits());
+    request.set_trust_commit_ts(true);
     request.set_is_exact(whole_->checks_reads());
     if (!whole_->request_.keeps_turn) request.set_turn_owner(whole_->request_.turn_owner);
   }
@@ -91,11 +92,11 @@ class CommitCall::PrimaryCommit final : public RegionCall {
 void CommitCall::TakeCommitTimestamp() {
   phase_ = Phase::kDeciding;
   if (mvcc::Injected(mvcc::Fault::kEarlyCommitTimestamp)) return CommitPrimary(sent_after_);
-  core_.timestamps.Get(deadline_nanos(),
-                       [this, self = self()](const absl::StatusOr<mvcc::Timestamp>& commit) {
-                         if (!commit.ok()) return Tell(commit.status());
-                         checks_reads() ? CheckReads(*commit) : CommitPrimary(*commit);
-                       });
+  core_.timestamps.GetForCommit(
+      deadline_nanos(), [this, self = self()](const absl::StatusOr<mvcc::Timestamp>& commit) {
+        if (!commit.ok()) return Tell(commit.status());
+        checks_reads() ? CheckReads(*commit) : CommitPrimary(*commit);
+      });
 }
 
 void CommitCall::CheckReads(mvcc::Timestamp commit) {
@@ -105,7 +106,8 @@ void CommitCall::CheckReads(mvcc::Timestamp commit) {
                       .start = transaction_.start,
                       .commit = commit,
                       .deadline_nanos = deadline_nanos(),
-                      .holds_readers = was_pushed_},
+                      .holds_readers = was_pushed_,
+                      .frozen = request_.frozen_reads},
                      [this, self = self(), commit](const absl::StatusOr<ReadVerdict>& verdict) {
                        if (absl::IsUnavailable(verdict.status())) return Tell(verdict.status());
                        if (!verdict.ok()) return RollBack(verdict.status());

@@ -53,7 +53,12 @@ void StartGetStatus(Core& core, StatusRequest request, Done<TransactionStatus> d
         if (request.start >= *now) {
           return End<TransactionStatus>(core, done, FromFutureError(request.start, *now));
         }
-        Ask(core, request, deadline_nanos, *now, done);
+        core.timestamps.CheckStart(
+            request.start, deadline_nanos,
+            [&core, request, deadline_nanos, now = *now, done](const absl::Status& status) {
+              status.ok() ? Ask(core, request, deadline_nanos, now, done)
+                          : End<TransactionStatus>(core, done, status);
+            });
       });
 }
 

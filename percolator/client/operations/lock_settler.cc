@@ -7,6 +7,7 @@
 #include <atomic>
 #include <optional>
 #include <utility>
+#include <variant>
 
 namespace nokv::client {
 namespace {
@@ -50,10 +51,41 @@ absl::Duration SettleTime(const kv::v1::Context& context) {
   return std::min(absl::Milliseconds(context.timeout_ms()) * 3 / 4, kSettleTimeMax);
 }
 
+template <typename Request>
+void Trust(mvcc::Timestamp commit, Request* request) {
+  request->set_commit_ts(commit.bits());
+  request->set_trust_commit_ts(true);
+}
+
+// A commit that a store has refused with the error `locked`.
+struct UndecidedCommit {
+  kv::v1::Command command;
+  kv::v1::CommandResult locked;
+  LockSettler::Store store;
+  KvNetwork::Done done;
+
+  const errors::v1::KeyError& error() const {
+    return command.has_commit() ? locked.commit().key_error() : locked.resolve_lock().key_error();
+  }
+
+  void Take(const absl::StatusOr<TransactionStatus>& status) {
+    if (!status.ok()) {
+      *(command.has_commit() ? locked.mutable_commit()->mutable_region_error()
+                             : locked.mutable_resolve_lock()->mutable_region_error()) =
+          SettleLater("the status of the lock's transaction").settle_lock().region_error();
+    }
+    const auto* const committed = status.ok() ? std::get_if<Committed>(&*status) : nullptr;
+    if (committed == nullptr) return done(std::move(locked));
+    command.has_commit() ? Trust(committed->at, command.mutable_commit())
+                         : Trust(committed->at, command.mutable_resolve_lock());
+    store(std::move(command), std::move(done));
+  }
+};
+
 }  // namespace
 
 // Callbacks keep this alive after the settler's end.
-class LockSettler::Shared {
+class LockSettler::Shared : public std::enable_shared_from_this<Shared> {
  public:
   Shared(Client& client, size_t requests_max) : requests_max_(requests_max), client_(&client) {}
 
@@ -98,6 +130,23 @@ class LockSettler::Shared {
                         });
   }
 
+  void AskPrimary(UndecidedCommit commit) {
+    const kv::v1::Command& command = commit.command;
+    StatusRequest request{
+        .primary = commit.error().locked().primary_key(),
+        .start = mvcc::Timestamp(commit.error().locked().start_ts()),
+        .timeout = SettleTime(command.has_commit() ? command.commit().context()
+                                                   : command.resolve_lock().context())};
+    MutexLock lock(mutex_);
+    if (client_ == nullptr) return;
+    client_->GetStatus(std::move(request),
+                       [this, self = shared_from_this(), commit = std::move(commit)](
+                           const absl::StatusOr<TransactionStatus>& status) mutable {
+                         MutexLock answer_lock(mutex_);  // The store may be gone after Close().
+                         if (client_ != nullptr) commit.Take(status);
+                       });
+  }
+
  private:
   const size_t requests_max_;
   std::atomic<size_t> requests_ = 0;
@@ -128,6 +177,22 @@ void LockSettler::Settle(const kv::v1::SettleLockRequest& request, const Store& 
           if (!found.ok()) return leave(found.status());
           shared->TakeLock(request, found->inspect_key(), leave);
         });
+}
+
+bool LockSettler::MayNeedPrimary(const kv::v1::Command& command) {
+  if (command.has_commit()) return !command.commit().trust_commit_ts();
+  return command.resolve_lock().commit_ts() != 0 && !command.resolve_lock().trust_commit_ts();
+}
+
+void LockSettler::Commit(kv::v1::Command command, const Store& store, KvNetwork::Done done) {
+  UndecidedCommit commit{.command = command, .locked = {}, .store = store, .done = std::move(done)};
+  store(std::move(command), [shared = shared_, commit = std::move(commit)](
+                                absl::StatusOr<kv::v1::CommandResult> result) mutable {
+    if (!result.ok()) return commit.done(std::move(result));
+    commit.locked = *std::move(result);
+    if (!commit.error().has_locked()) return commit.done(std::move(commit.locked));
+    shared->AskPrimary(std::move(commit));
+  });
 }
 
 }  // namespace nokv::client

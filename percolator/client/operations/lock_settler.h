@@ -4,6 +4,8 @@
 // client with a node's permissions asks the primary, and commits or removes the lock. No answer
 // names the primary key.
 //
+// The settler also asks the primary for a commit of secondary keys without `trust_commit_ts`.
+//
 // Thread-safety: safe.
 #pragma once
 
@@ -32,6 +34,12 @@ class LockSettler {
 
   // Never blocks. `done` may run inside this call.
   void Settle(const kv::v1::SettleLockRequest& request, const Store& store, KvNetwork::Done done);
+
+  // True if the command commits keys, and may need the primary's timestamp for that.
+  static bool MayNeedPrimary(const kv::v1::Command& command);
+
+  // Runs such a command. `store` must not block, and must work until the settler's end.
+  void Commit(kv::v1::Command command, const Store& store, KvNetwork::Done done);
 
  private:
   class Shared;

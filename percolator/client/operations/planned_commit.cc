@@ -91,7 +91,10 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
   void TakeKeys(absl::StatusOr<ScanPage>& page) {
     if (!page.ok()) return Fail(page.status());
     for (Row& row : page->rows) {
-      if (Writes(request_, row.key)) continue;
+      if (Writes(request_, row.key)) {
+        found_written_.push_back(std::move(row.key));
+        continue;
+      }
       deleted_bytes_ += row.key.size();
       held_bytes_ += row.key.size() + sizeof(Mutation);
       core_.range_bytes += row.key.size() + sizeof(Mutation);
@@ -124,11 +127,26 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
     now.ok() ? Commit(now->millis()) : Fail(now.status());
   }
 
+  // Returns the keys of deletes in the ranges that have nothing to delete, in order. They are only
+  // locked, or a watch would report the key that Prepare() has chosen as the primary.
+  std::vector<std::string> AbsentDeletes() const {
+    std::vector<std::string> absent;
+    for (const Mutation& mutation : request_.mutations) {
+      if (mutation.kind == Mutation::Kind::kDelete &&
+          IsInRanges(request_.delete_ranges, mutation.key) &&
+          !std::ranges::binary_search(found_written_, mutation.key)) {
+        absent.push_back(mutation.key);
+      }
+    }
+    return absent;
+  }
+
   // Sorting and hashing can take long, so they run without the lock. `core_` may be gone then.
   void Commit(uint64_t now_ms) {
     const std::shared_ptr<Gate> gate = core_.environment.gate;
     gate->Leave(
         [this, self = shared_from_this(), gate, now_ms, options = core_.environment.options] {
+          const std::vector<std::string> absent = AbsentDeletes();
           for (std::string& key : std::exchange(deleted_, {})) {
             request_.mutations.push_back({.kind = Mutation::Kind::kDelete, .key = std::move(key)});
           }
@@ -138,6 +156,10 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
           const uint64_t hash = HashFor(request_, options.seed);
           for (Mutation& mutation : request_.mutations) {
             if (mutation.ttl_ms != 0) mutation.expiry_ms = now_ms + mutation.ttl_ms;
+            // The hash comes first, because a repeat at an older store must get the same one.
+            if (std::ranges::binary_search(absent, mutation.key)) {
+              mutation.kind = Mutation::Kind::kLock;
+            }
           }
           gate->Enter([&] {
             request_.timeout = TimeLeft();
@@ -167,8 +189,9 @@ class PlannedCommit final : public Steps<PlannedCommit, CommitOutcome> {
   CommitRequest request_;
   size_t checked_ = 0;
   size_t checks_per_read_ = kChecksPerRead;
-  size_t scanned_ = 0;                // Complete ranges.
-  std::vector<std::string> deleted_;  // Keys of the ranges that have no mutation yet.
+  size_t scanned_ = 0;                      // Complete ranges.
+  std::vector<std::string> deleted_;        // Keys of the ranges that have no mutation yet.
+  std::vector<std::string> found_written_;  // Those that have one, in order.
   size_t deleted_bytes_ = 0;
   size_t held_bytes_ = 0;  // Its part of Core::range_bytes.
 };

@@ -60,11 +60,10 @@ absl::Status PrepareRange(KeyRange& range, mvcc::KeyOwner owner, std::string_vie
 }
 
 absl::Status PrepareReads(CommitRequest& request, mvcc::KeyOwner owner) {
-  const size_t reads = request.read_keys.size() + request.read_ranges.size() +
-                       request.checks.size() + request.delete_ranges.size();
-  if (reads > kTransactionReadsMax) {
-    return TooLargeError("a serializable transaction can read at most {} keys and ranges, not {}",
-                         kTransactionReadsMax, reads);
+  const size_t conditions = request.checks.size() + request.delete_ranges.size();
+  if (conditions > kTransactionKeysMax) {
+    return TooLargeError("a transaction can have at most {} checks and deleted ranges, not {}",
+                         kTransactionKeysMax, conditions);
   }
   for (const std::string& key : request.read_keys) RETURN_IF_ERROR(mvcc::CheckKey(key, owner));
   for (const VersionCheck& check : request.checks)
@@ -73,6 +72,7 @@ absl::Status PrepareReads(CommitRequest& request, mvcc::KeyOwner owner) {
   for (KeyRange& range : request.read_ranges) {
     RETURN_IF_ERROR(PrepareRange(range, owner, "that was read"));
   }
+  JoinRanges(request.read_ranges);
   return absl::OkStatus();
 }
 
@@ -81,7 +81,7 @@ std::string_view FirstKeyOf(const KeyRange& range) {
 }
 
 // The primary must not depend on the keys that the ranges happen to have, or the caller couldn't
-// ask for the outcome. So the first possible key is deleted even if it has no value.
+// ask for the outcome. So the first possible key has a mutation even if it has no value.
 absl::Status PrepareDeletedRanges(CommitRequest& request, mvcc::KeyOwner owner) {
   if (request.delete_ranges.empty()) return absl::OkStatus();
   for (KeyRange& range : request.delete_ranges) {

@@ -31,12 +31,11 @@ class PrewriteCall : public RegionCall {
   // Starts the call. If `start` is 0, gets a start timestamp first.
   void Start(mvcc::Timestamp start) {
     start_ = start;
-    // A time to live counts from a new timestamp. The estimate of PD's time is far behind after a
-    // pause of this machine.
-    if (NeedsTime()) return core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp());
-    if (start != mvcc::Timestamp()) return Locate();
-    may_renew_ = core_.timestamps.HasOnlyOldSpares();
-    core_.timestamps.GetPrefetched(goal().deadline_nanos, LocateAfterTimestamp());
+    if (!TimestampSource::IsCommitMarked(start)) return TakeStart();
+    core_.timestamps.CheckStart(start, goal().deadline_nanos,
+                                [this, self = shared_from_this()](const absl::Status& status) {
+                                  status.ok() ? TakeStart() : Finish(status);
+                                });
   }
 
  protected:
@@ -109,6 +108,15 @@ class PrewriteCall : public RegionCall {
  private:
   // How long the lock lives if a store can't commit the write in one phase.
   static constexpr uint64_t kLockTtlMs = 3000;
+
+  void TakeStart() {
+    // A time to live counts from a new timestamp. The estimate of PD's time is far behind after a
+    // pause of this machine.
+    if (NeedsTime()) return core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp());
+    if (start_ != mvcc::Timestamp()) return Locate();
+    may_renew_ = core_.timestamps.HasOnlyOldSpares();
+    core_.timestamps.GetPrefetched(goal().deadline_nanos, LocateAfterTimestamp());
+  }
 
   TimestampSource::WaiterDone LocateAfterTimestamp() {
     return [this, self = shared_from_this()](const absl::StatusOr<mvcc::Timestamp>& timestamp) {

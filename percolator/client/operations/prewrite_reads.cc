@@ -14,6 +14,7 @@ constexpr size_t kAttachedBytesMax = 256 << 10;
 }  // namespace
 
 bool AttachReads(Core& core, const CommitRequest& request, kv::v1::PrewriteRequest& prewrite) {
+  if (request.frozen_reads) return false;
   if (request.read_keys.size() + request.read_ranges.size() > mvcc::kConditionsMax) return false;
   const std::optional<Target> target = core.cache.Find(prewrite.primary_key());
   if (!target) return false;

@@ -39,6 +39,12 @@ void Fill(const ReadsCheck& check, kv::v1::CheckReadsRequest& request) {
   request.set_start_ts(check.request.start.bits());
   request.set_commit_ts(check.request.commit.bits());
   check.point.FillIgnored(request);
+  if (const std::optional<FrozenReads>& frozen = check.request.frozen) {
+    request.set_start_ts(frozen->at.bits());
+    request.set_skip_offset(frozen->skipped.offset);
+    request.set_skip_byte_min(frozen->skipped.byte_min);
+    request.set_ignores_expiry(true);
+  }
 }
 
 // Two transactions that both hold their readers may wait for each other's decision. So the younger
@@ -195,6 +201,8 @@ void CheckReads(Core& core, ReadCheckRequest request,
                 std::function<void(absl::StatusOr<ReadVerdict>)> done) {
   const auto check = std::make_shared<ReadsCheck>();
   check->point.at = request.commit;
+  // Stores recognise the transaction's own locks only by the snapshot of the reads.
+  if (request.frozen) check->point.ignored.push_back({.start = request.start, .tag = 0});
   for (KeyRange& range : request.ranges) check->waiting_ranges.push_back(std::move(range));
   request.ranges.clear();
   check->request = std::move(request);

@@ -25,6 +25,7 @@ struct ReadCheckRequest {
   mvcc::Timestamp commit = {};
   uint64_t deadline_nanos = 0;
   bool holds_readers = false;  // Readers of the transaction's locks wait for its decision.
+  std::optional<FrozenReads> frozen = {};
 };
 
 struct ReadVerdict {

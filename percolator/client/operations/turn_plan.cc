@@ -1,5 +1,7 @@
 #include "percolator/client/operations/turn_plan.h"
 
+#include "engine/base/joined_ranges.h"
+
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -7,35 +9,8 @@
 namespace nokv::client {
 namespace {
 
-bool IsSingleKey(const KeyRange& range) {
-  return range.end.size() == range.start.size() + 1 && range.end.back() == '\0' &&
-         range.end.starts_with(range.start);
-}
-
-// Keeps the widest gaps that fit the limits: those between keys with a short common prefix.
-std::vector<KeyRange> JoinClosest(std::vector<KeyRange> ranges) {
-  std::vector<std::pair<size_t, size_t>> gaps;  // The common prefix, and the range after the gap.
-  for (size_t i = 1; i < ranges.size(); ++i) {
-    const std::string& left = ranges[i - 1].end;
-    const std::string& right = ranges[i].start;
-    const auto differs = std::mismatch(left.begin(), left.end(), right.begin(), right.end()).first;
-    gaps.emplace_back(differs - left.begin(), i);
-  }
-  std::sort(gaps.begin(), gaps.end());
-  gaps.resize(std::min(gaps.size(), TurnPlan::kRangesMax - 1));
-  std::vector<bool> is_apart(ranges.size());
-  size_t bytes = 0;
-  for (const auto& [prefix, i] : gaps) {
-    bytes += ranges[i - 1].end.size() + ranges[i].start.size();
-    is_apart[i] = bytes <= TurnPlan::kBytesMax;
-  }
-  std::vector<KeyRange> joined;
-  for (size_t i = 0; i < ranges.size(); ++i) {
-    if (i == 0 || is_apart[i]) joined.push_back({.start = std::move(ranges[i].start)});
-    joined.back().end = std::move(ranges[i].end);
-  }
-  return joined;
-}
+constexpr RangeLimits kTurnLimits = {.ranges_max = TurnPlan::kRangesMax,
+                                     .bytes_max = TurnPlan::kBytesMax};
 
 std::vector<KeyRange> DisjointRanges(const std::vector<std::string>& keys,
                                      std::vector<KeyRange> ranges, mvcc::KeyOwner owner) {
@@ -73,13 +48,14 @@ void FillWithin(const KeyRange& range, const KeyRange& part, kv::v1::KeyRange& t
 }  // namespace
 
 TurnPlan::TurnPlan(const TurnKeys& keys, mvcc::KeyOwner owner)
-    : writes_(JoinClosest(DisjointRanges(keys.write_keys, keys.write_ranges, owner))) {
-  std::vector<KeyRange> reads = DisjointRanges(keys.read_keys, keys.read_ranges, owner);
-  std::erase_if(reads, [this](const KeyRange& read) {
+    : writes_(DisjointRanges(keys.write_keys, keys.write_ranges, owner)),
+      reads_(DisjointRanges(keys.read_keys, keys.read_ranges, owner)) {
+  JoinClosest(writes_, kTurnLimits);
+  std::erase_if(reads_, [this](const KeyRange& read) {
     const std::span<const KeyRange> written = RangesMeeting(writes_, read);
     return !written.empty() && written[0].start <= read.start && written[0].end >= read.end;
   });
-  reads_ = JoinClosest(std::move(reads));
+  JoinClosest(reads_, kTurnLimits);
 }
 
 std::optional<std::string> TurnPlan::FirstIn(const KeyRange& part) const {

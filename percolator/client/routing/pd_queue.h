@@ -42,6 +42,7 @@ class PdQueue {
     uint32_t routes = 1;   // With more, a page of routes from `key` on is wanted.
     std::string end = {};  // Of that page.
     bool shares = false;   // Other waiters may get the same timestamp.
+    bool commits = false;  // The timestamp is marked for a commit.
   };
 
   // `what` describes the value in error messages. One call serves at most `asked_max` waiters.

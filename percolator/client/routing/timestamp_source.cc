@@ -39,6 +39,23 @@ void TimestampSource::CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_na
       });
 }
 
+// The system's own clients also ask about the transactions of older programs, which have any start.
+void TimestampSource::CheckStart(mvcc::Timestamp start, uint64_t deadline_nanos,
+                                 std::function<void(absl::Status)> done) {
+  if (!IsCommitMarked(start) || environment_.options.key_owner == mvcc::KeyOwner::kSystem) {
+    return CheckGiven(start, deadline_nanos, std::move(done));
+  }
+  CheckGiven(start, deadline_nanos, [this, start, done = std::move(done)](absl::Status given) {
+    if (!given.ok() || commit_marks_ts_ == 0 || start.bits() < commit_marks_ts_) {
+      return done(std::move(given));
+    }
+    done(InvalidArgumentError(
+        "{} is a commit timestamp, so it can't identify a transaction or a write; get a new "
+        "timestamp, or check the key's version instead",
+        start.bits()));
+  });
+}
+
 void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
   const uint64_t now_nanos = environment_.now_nanos();
   const auto age_max = static_cast<uint64_t>(absl::ToInt64Nanoseconds(kSpareAgeMax));
@@ -96,7 +113,10 @@ void TimestampSource::Call() {
   // but spares would not. So a first call with spares asks for as many as it can.
   const size_t spares =
       std::exchange(wants_spares_, false) ? SparesLacking(environment_.now_nanos()) : 0;
-  const uint64_t wanted = (asked_.size() + spares) * pd::ExactStep(latest_.bits());
+  const auto commits = static_cast<size_t>(std::ranges::count_if(asked_, &Waiter::commits));
+  const size_t pairs =
+      std::max({commits, asked_.size() - commits, (asked_.size() + spares + 1) / 2});
+  const uint64_t wanted = pairs * pd::PairStep(latest_.bits());
   const bool asks_for_all = spares > 0 && latest_ == mvcc::Timestamp();
   request.set_count(static_cast<uint32_t>(asks_for_all ? pd::kSmallCallMax
                                                        : std::min(wanted, pd::kSmallCallMax)));
@@ -133,24 +153,29 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
   }
   environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
   history_ = mvcc::Timestamp(response->history_ts());
+  commit_marks_ts_ = response->commit_marks_ts();
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));
+  const uint64_t step = pd::PairStep(first.bits());
+  const uint64_t exact = pd::NextExact(first.bits());
+  uint64_t commit = pd::NextForCommit(exact);
+  uint64_t start = commit == exact ? exact + step / 2 : exact;
   std::vector<std::pair<WaiterDone, mvcc::Timestamp>> served;
-  if (const uint64_t now = pd::NextExact(first.bits()); now - first.bits() < count) {
-    for (Waiter& waiter : asked_) {
-      if (waiter.shares) served.emplace_back(std::move(waiter.done), mvcc::Timestamp(now));
-    }
-    std::erase_if(asked_, [](const Waiter& waiter) { return waiter.shares; });
-  }
-  for (uint64_t next = pd::NextExact(first.bits()); next - first.bits() < count;
-       next = pd::NextExact(next + 1)) {
-    if (asked_.empty()) {
-      if (SparesLacking(asked_nanos) == 0) break;
-      while (spares_.size() > FreshSpares(asked_nanos)) spares_.pop_front();
-      spares_.push_back({.timestamp = mvcc::Timestamp(next), .asked_nanos = asked_nanos});
+  for (Waiter& waiter : std::exchange(asked_, {})) {
+    uint64_t shared = exact;
+    uint64_t& next = waiter.shares ? shared : waiter.commits ? commit : start;
+    if (next - first.bits() >= count) {
+      asked_.push_back(std::move(waiter));
       continue;
     }
-    served.emplace_back(std::move(asked_.front().done), mvcc::Timestamp(next));
-    asked_.pop_front();
+    served.emplace_back(std::move(waiter.done), mvcc::Timestamp(next));
+    next += step;
+  }
+  // A blind write shows its start to nobody, so any timestamp that is left can be a spare.
+  while (std::min(start, commit) - first.bits() < count && SparesLacking(asked_nanos) > 0) {
+    uint64_t& next = start < commit ? start : commit;
+    while (spares_.size() > FreshSpares(asked_nanos)) spares_.pop_front();
+    spares_.push_back({.timestamp = mvcc::Timestamp(next), .asked_nanos = asked_nanos});
+    next += step;
   }
   AnsweredExceptAsked();
   for (const auto& [done, timestamp] : served) done(timestamp);

@@ -34,8 +34,13 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
     Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done)});
   }
 
+  // Like Get(), for a timestamp at which a transaction may commit. Get() returns no such timestamp.
+  void GetForCommit(uint64_t deadline_nanos, WaiterDone done) {
+    Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done), .commits = true});
+  }
+
   // Like Get(), but the timestamp is not unique. So one call serves thousands of these, and not
-  // only 256.
+  // only 128.
   void GetShared(uint64_t deadline_nanos, WaiterDone done) {
     Add({.deadline_nanos = deadline_nanos, .key = {}, .done = std::move(done), .shares = true});
   }
@@ -49,6 +54,13 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   // InvalidArgument if PD has not yet given out `timestamp` or a later one.
   void CheckGiven(mvcc::Timestamp timestamp, uint64_t deadline_nanos,
                   std::function<void(absl::Status)> done);
+
+  // Like CheckGiven(), but also InvalidArgument for a commit timestamp.
+  void CheckStart(mvcc::Timestamp start, uint64_t deadline_nanos,
+                  std::function<void(absl::Status)> done);
+
+  // False if CheckStart() can't refuse `start` as a commit timestamp.
+  static bool IsCommitMarked(mvcc::Timestamp start) { return pd::IsCommitMarked(start.bits()); }
 
   // Gets a unique timestamp that is at most 15 s old. It may have been prefetched.
   void GetPrefetched(uint64_t deadline_nanos, WaiterDone done);
@@ -82,6 +94,7 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
 
   mvcc::Timestamp latest_;
   mvcc::Timestamp history_;
+  uint64_t commit_marks_ts_ = 0;  // See TsoResponse.
 };
 
 }  // namespace nokv::client

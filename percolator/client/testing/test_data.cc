@@ -381,12 +381,15 @@ kv::v1::TxnHeartBeatResponse TestData::Heartbeat(const kv::v1::TxnHeartBeatReque
 
 kv::v1::CheckReadsResponse TestData::CheckReads(const kv::v1::CheckReadsRequest& request,
                                                 const Scene& scene) {
-  mvcc::ReadCheck check{.start = Timestamp(request.start_ts()),
-                        .commit = Timestamp(request.commit_ts()),
-                        .ignored = SpanOf(request.ignored_start_ts()),
-                        .ignored_tags = SpanOf(request.ignored_tags()),
-                        .keys = KeysOf(request),
-                        .records_max = 7};  // Small, so that results often have a second page.
+  mvcc::ReadCheck check{
+      .start = Timestamp(request.start_ts()),
+      .commit = Timestamp(request.commit_ts()),
+      .ignored = SpanOf(request.ignored_start_ts()),
+      .ignored_tags = SpanOf(request.ignored_tags()),
+      .keys = KeysOf(request),
+      .records_max = 7,  // Small, so that results often have a second page.
+      .skipped = {.offset = request.skip_offset(), .byte_min = request.skip_byte_min()},
+      .ignores_expiry = request.ignores_expiry()};
   for (const kv::v1::KeyRange& range : request.ranges()) {
     check.ranges.push_back({.start = range.start_key(),
                             .end = range.end_key().empty() ? scene.region_end : range.end_key()});

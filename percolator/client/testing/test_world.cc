@@ -293,6 +293,7 @@ void TestWorld::Tso(pd::v1::TsoRequest request, pd::Done<pd::v1::TsoResponse> do
     pd::v1::TsoResponse response;
     response.set_first_timestamp(NextTimestamp());
     response.set_history_ts(history_ts);
+    response.set_commit_marks_ts(commit_marks_ts);
     response.set_count(request.count());
     last_timestamp += request.count() - 1;
     done(response);

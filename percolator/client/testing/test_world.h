@@ -166,6 +166,7 @@ class TestWorld final : public KvNetwork, public pd::PdClient {
 
   std::map<std::string, uint64_t> gc_holds;  // Start timestamps, by name of the hold.
   uint64_t history_ts = 0;                   // See TsoResponse.
+  uint64_t commit_marks_ts = 0;              // The same.
   uint64_t gc_limit_at_pd = 0;               // Older holds have no effect.
 
   int commands = 0;  // Number of commands sent.

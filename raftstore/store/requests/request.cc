@@ -1,5 +1,7 @@
 #include "raftstore/store/requests/request.h"
 
+#include "engine/base/expiry_date.h"
+
 #include <algorithm>
 #include <span>
 #include <string>
@@ -266,6 +268,10 @@ std::variant<std::vector<mvcc::Mutation>, RegionError> ReadMutations(
   for (const kv::v1::Mutation& mutation : request.mutations()) {
     auto read = ReadMutation(mutation);
     if (auto* refusal = std::get_if<RegionError>(&read)) return std::move(*refusal);
+    const absl::Status date =
+        CheckExpiryDate(mutation.expiry_ms(), mvcc::Timestamp(request.start_ts()).millis());
+    // A copy of a Redis, or a restore, keeps whatever date a key has.
+    if (!date.ok() && !request.context().may_use_system_keys()) return Malformed(date);
     bytes += mutation.key().size() + mutation.value().size();
     mutations.push_back(std::get<mvcc::Mutation>(read));
   }

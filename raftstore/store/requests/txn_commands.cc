@@ -5,12 +5,14 @@
 #include "percolator/mvcc/commit.h"
 #include "percolator/mvcc/heartbeat.h"
 #include "percolator/mvcc/prewrite.h"
+#include "percolator/mvcc/reader.h"
 #include "percolator/mvcc/resolve.h"
 #include "percolator/mvcc/rollback.h"
 #include "percolator/mvcc/txn_status.h"
 
 #include <algorithm>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace nokv::store {
@@ -183,8 +185,27 @@ absl::StatusOr<Evaluated> Prewrite(const Command& command, const mvcc::Snapshot&
   return evaluated;
 }
 
+// Returns a lock of the transaction that the request may not commit, because only its primary
+// knows whether and when the transaction commits. Readers and watches rely on that timestamp.
+template <typename Request>
+absl::StatusOr<std::optional<mvcc::Blocked>> FindUndecided(const Request& request,
+                                                           const mvcc::Snapshot& snapshot) {
+  if (request.trust_commit_ts() || request.commit_ts() == 0) return std::nullopt;
+  for (const std::string& key : request.keys()) {
+    ASSIGN_OR_RETURN(std::optional<mvcc::LockRecord> lock, mvcc::GetLock(snapshot, key));
+    if (!lock.has_value() || !lock->IsOf(NameOf(request))) continue;
+    const bool decides = std::is_same_v<Request, kv::v1::CommitRequest> &&
+                         std::ranges::count(request.keys(), lock->primary) > 0;
+    if (decides) break;
+    return mvcc::Blocked{.key = key, .lock = *std::move(lock)};
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<Evaluated> Commit(const Command& command, const mvcc::Snapshot& snapshot) {
   const kv::v1::CommitRequest& request = command.commit();
+  ASSIGN_OR_RETURN(const auto undecided, FindUndecided(request, snapshot));
+  if (undecided) return Evaluated{.changes = {}, .answer = RefuseKey(command, Locked(*undecided))};
   ASSIGN_OR_RETURN(mvcc::CommitAnswer answer,
                    mvcc::EvaluateCommit(snapshot, {.transaction = NameOf(request),
                                                    .commit = Timestamp(request.commit_ts()),
@@ -229,6 +250,8 @@ absl::StatusOr<Evaluated> Rollback(const Command& command, const mvcc::Snapshot&
 
 absl::StatusOr<Evaluated> Resolve(const Command& command, const mvcc::Snapshot& snapshot) {
   const kv::v1::ResolveLockRequest& request = command.resolve_lock();
+  ASSIGN_OR_RETURN(const auto undecided, FindUndecided(request, snapshot));
+  if (undecided) return Evaluated{.changes = {}, .answer = RefuseKey(command, Locked(*undecided))};
   ASSIGN_OR_RETURN(mvcc::Resolved resolved,
                    mvcc::EvaluateResolve(snapshot, {.transaction = NameOf(request),
                                                     .commit = Timestamp(request.commit_ts()),

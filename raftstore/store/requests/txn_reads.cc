@@ -52,13 +52,16 @@ absl::StatusOr<CommandResult> CheckReads(const Command& command, const RegionMet
                                          std::span<const mvcc::EmptyRange> empty) {
   const kv::v1::CheckReadsRequest& request = command.check_reads();
   const Ignored ignored = IgnoredTransactions(command);
-  mvcc::ReadCheck check{.start = Timestamp(request.start_ts()),
-                        .commit = Timestamp(request.commit_ts()),
-                        .ignored = ignored.starts,
-                        .ignored_tags = ignored.tags,
-                        .keys = {request.keys().begin(), request.keys().end()},
-                        .locks_max = kLocksReadMax,
-                        .empty = empty};
+  mvcc::ReadCheck check{
+      .start = Timestamp(request.start_ts()),
+      .commit = Timestamp(request.commit_ts()),
+      .ignored = ignored.starts,
+      .ignored_tags = ignored.tags,
+      .keys = {request.keys().begin(), request.keys().end()},
+      .locks_max = kLocksReadMax,
+      .empty = empty,
+      .skipped = {.offset = request.skip_offset(), .byte_min = request.skip_byte_min()},
+      .ignores_expiry = request.ignores_expiry()};
   for (const kv::v1::KeyRange& range : request.ranges()) {
     check.ranges.push_back({.start = range.start_key(),
                             .end = range.end_key().empty() ? region.end_key : range.end_key()});

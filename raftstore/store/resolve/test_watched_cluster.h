@@ -97,6 +97,7 @@ class WatchedCluster : public SplitCluster {
     *request.mutable_context() = ContextFor(store);
     request.set_start_ts(start);
     request.set_commit_ts(commit);
+    request.set_trust_commit_ts(true);
     request.set_mutations_hash(1);
     REQUIRE(Run(store, command).resolve_lock().has_done());
   }

@@ -3,6 +3,7 @@
 usage: run cluster_txn_test FOLDER_OF_PROGRAMS [unittest arguments]
 """
 
+import concurrent.futures
 import json
 import os
 import subprocess
@@ -39,6 +40,21 @@ class Txn(unittest.TestCase):
 
     def txn(self, lines, *arguments, code=0):
         return json.loads(self.nokv("txn", "--json", *arguments, lines=lines, code=code))
+
+    def test_there_is_no_write_skew_by_default(self):
+        def leave(pair, own, other):
+            lines = f"get {other}{pair}\n{delay}put {own}{pair} gone\n"
+            command = [os.path.join(PROGRAMS, "nokv"), "txn", "--json", "--pd-addr", self.cluster.topology["pd"]["addr"]]
+            result = json.loads(subprocess.run(command, input=lines, capture_output=True, text=True,
+                                               timeout=TIMEOUT_SECONDS, check=False).stdout)
+            return result["committed"] and result["reads"][f"{other}{pair}"] is None
+
+        delay = "get unrelated\n" * 500
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            for pair in range(3):
+                self.assertFalse(all(list(pool.map(leave, (pair, pair), "az", "za"))))
+        self.assertTrue(self.txn("get a0\nput z9 1\n", "--snapshot-isolation")["committed"])
+        self.nokv("txn", "--serializable", "--snapshot-isolation", lines="", code=USAGE)
 
     def test_keys_of_three_regions_are_written_together(self):
         written = self.txn("put alice 70\nput kate 20\nput zoe 10\nget alice\n")

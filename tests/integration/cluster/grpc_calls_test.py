@@ -101,6 +101,31 @@ class Calls(Case):
         self.assertEqual(call(self.b, "Write", key=b"sum", put=b"text", ttl_ms=600_000, id=second), written)
         self.assertEqual(self.a.read("sum"), {})
 
+    def test_a_commit_timestamp_identifies_no_transaction_and_no_write(self):
+        def is_refused():
+            return outcome(self.b, "Write", key=b"marked", put=b"1", id=self.a.write(version="1")) == "INVALID_REQUEST"
+
+        wait_until("the cluster version", is_refused)
+        for version in (self.a.write(marked="old"), self.a.write(a_marked="1", z_marked="1")):
+            self.assertEqual(outcome(self.c, "Commit", start_ts=version, mutations=[mutation("PUT", b"marked")]),
+                             "INVALID_REQUEST")
+            self.assertEqual(outcome(self.c, "GetStatus", start_ts=version, primary_key=b"marked"), "INVALID_REQUEST")
+        self.assertEqual(self.a.read("marked"), {"marked": "old"})
+
+    def test_a_duration_is_no_expiry_date(self):
+        request = commit_of(mutation("PUT", b"dated", expiry_ms=3_600_000))
+        self.assertEqual(outcome(self.a, "Commit", **request), "INVALID_REQUEST")
+
+    def test_too_many_reads_still_conflict(self):
+        reads = {"keys": [b"app/%06d" % n for n in range(100_001)] + [b"own/read"]}
+        user = self.users["readwrite"]
+        for changed, expected in (("app/099999", "CONFLICT"), ("between", "OK")):
+            start_ts = user.begin()
+            self.a.write(**{changed: "1"})
+            self.assertEqual(outcome(user, "Commit", start_ts=start_ts, reads=reads,
+                                     mutations=[mutation("PUT", b"own/sum")]), expected)
+        call(self.a, "Write", key=b"app/099999", remove=True)
+
     def test_large_values_pass(self):
         call(self.a, "Write", key=b"large", put=b"v" * 3_000_000)
         self.assertEqual(len(call(self.b, "BeginAndGet", for_update=[b"large"]).found[0].value), 3_000_000)

@@ -52,7 +52,14 @@ class Locks(watches.WatchCase):
 
         start_ts, early_ts = self.lock(PRIMARY, SECONDARY), self.stores[0].begin()
         self.assertEqual(self.keys_before_a_write("a live transaction"), [])
-        self.assertGreater(self.commit_primary(start_ts, early_ts), early_ts)
+        early = {"keys": [SECONDARY], "start_ts": start_ts, "commit_ts": early_ts, "mutations_hash": 1}
+        commit = cluster_rows.kv.CommitRequest(**early)
+        for call, request in (("KvCommit", commit), ("KvResolveLock", cluster_rows.kv.ResolveLockRequest(**early))):
+            response, _ = self.reader.ask_leader(SECONDARY, call, lambda _, request=request: request)
+            self.assertTrue(response.key_error.HasField("locked"), response)
+        commit_ts = self.commit_primary(start_ts, early_ts)
+        self.assertGreater(commit_ts, early_ts)
+        self.assertEqual(self.ask(SECONDARY, "KvCommit", commit).commit_ts, commit_ts)
         self.assertEqual(self.keys_before_a_write("its commit"), [SECONDARY])
 
         self.lock(PRIMARY, SECONDARY, ttl_ms=1)
