@@ -191,7 +191,7 @@ class Keyspace {
   virtual absl::StatusOr<const Object*> Find(int database, std::string_view key) = 0;
 
   // As Find(), for a command that may read any number of keys. Beyond 10,000 keys, a cluster
-  // doesn't notice if others change them before the command is done.
+  // checks them at the commit instead of locking them.
   virtual absl::StatusOr<const Object*> Peek(int database, std::string_view key) {
     return Find(database, key);
   }

@@ -86,7 +86,8 @@ absl::StatusOr<Outcome> Committer::Commit(StoreTurn& turn, bool notes_expiries) 
   client::CommitRequest request{
       .mutations = Mutations(notes_expiries), .is_only_call = true, .will_take_turn = true};
   if (is_large) deadline_.Extend();
-  const bool is_single = request.mutations.size() == 1 && !turn.is_held();
+  AddUnlockedReads(request);
+  const bool is_single = request.mutations.size() == 1 && !turn.is_held() && !request.frozen_reads;
   if (!is_single || data_.snapshot()) {
     ASSIGN_OR_RETURN(request.start, ChooseStart());
   }
@@ -97,7 +98,9 @@ absl::StatusOr<Outcome> Committer::Commit(StoreTurn& turn, bool notes_expiries) 
   }
   if (is_single) return Write(std::move(request.mutations[0]), request.start);
   RETURN_IF_ERROR(builder_.EndLeases(request));
-  const double share = std::min(WorkOf(request.mutations), 1.0);
+  // The check of a long scan reads its keys again.
+  const bool checks_much = request.frozen_reads && deadline_.was_extended();
+  const double share = checks_much ? 1.0 : std::min(WorkOf(request.mutations), 1.0);
   request.timeout = deadline_.TimeLeft();
   if (share > kLargeShare && MayTakeLong(request.start)) {
     request.timeout += share * kLargestCommitTime;
@@ -112,6 +115,13 @@ absl::StatusOr<Outcome> Committer::Commit(StoreTurn& turn, bool notes_expiries) 
   }
   const auto* const conflict = std::get_if<client::Conflict>(&outcome);
   return Conflict{conflict == nullptr ? "" : conflict->key};
+}
+
+void Committer::AddUnlockedReads(client::CommitRequest& request) const {
+  request.read_ranges = keyspace_.scanned();
+  for (const Entry& entry : keyspace_.peeked()) request.read_keys.push_back(entry.key);
+  if (request.read_ranges.empty() && request.read_keys.empty()) return;
+  request.frozen_reads = {.at = data_.snapshot().value(), .skipped = kRecords};
 }
 
 // Returns the work of a commit, as a share of the largest one. Its regions count only if the

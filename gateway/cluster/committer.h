@@ -1,5 +1,6 @@
 // Writes the changes of a keyspace to the cluster, all or nothing. A single key is written without
-// a transaction. A transaction also locks the keys that were only read.
+// a transaction. A transaction also locks the keys that were only read, and checks the ranges that
+// were listed.
 //
 // Collections with many changes are first stored out of sight (collection_builder.h). An old one is
 // copied for that, but only if its changes don't fit into a transaction. The commit then needs a
@@ -53,6 +54,7 @@ class Committer {
  private:
   using Entry = TransactionKeyspace::Entry;
 
+  void AddUnlockedReads(client::CommitRequest& request) const;
   double WorkOf(const std::vector<client::Mutation>& mutations) const;
   absl::Status BuildLargeCollections(uint64_t turn_owner);
   bool MayTakeLong(mvcc::Timestamp start) const;

@@ -105,6 +105,7 @@ TEST_CASE("a script gets many undeclared keys with few requests", "[cluster]") {
 TEST_CASE("scripts that need the values or scan the keys also need few requests",
           "[cluster][heavy]") {
   ThreeRegions f;
+  f.world.data.checked_records_max = 64 << 10;  // As at a real store.
   f.Expect({"EVAL", "for i = 1, 3000 do redis.call('mset', 'k' .. i, 1, 'j' .. i, '{}') end", "0"},
            kNil);
   f.world.time.RunFor(absl::Seconds(1));

@@ -4,6 +4,8 @@
 //    they have used in any attempt.
 // 2. If they have lost three times, and the last time on yet another key, they need a turn on the
 //    whole databases of their keys. Only commands that choose their keys as they run get so far.
+// 3. If they have listed keys, and lost on a key that they have not used, they need a turn on the
+//    listed databases.
 //
 // Thread-safety: none.
 #pragma once
@@ -12,6 +14,7 @@
 #include "percolator/client/client.h"
 
 #include <algorithm>
+#include <bitset>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -24,10 +27,13 @@ inline void SortUnique(std::vector<std::string>& keys) {
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
 }
 
+using Databases = std::bitset<backend::kAllDatabases>;
+
 struct Loss {
   std::vector<std::string> used_keys = {};
-  std::string key = {};    // The key with the conflict. Empty if it is not known.
-  bool is_shared = false;  // The conflict may be that of another client.
+  std::string key = {};     // The key with the conflict. Empty if it is not known.
+  bool is_shared = false;   // The conflict may be that of another client.
+  Databases unlocked = {};  // Those in which the commands have read without locks.
 };
 
 class Losses {
@@ -44,18 +50,19 @@ class Losses {
     SortUnique(keys_);
     const bool is_own = std::ranges::binary_search(keys_, loss.key);
     needs_turn_ = is_own || !loss.is_shared || count_ >= client::kLossesBeforeTurn;
+    if (!is_own) databases_ |= loss.unlocked;
     needs_databases_ |= count_ > client::kLossesBeforeTurn && is_own && !was_known;
   }
 
   void AddTo(client::TurnKeys& turn) const {
-    if (!needs_databases_) {
-      turn.write_keys.insert(turn.write_keys.end(), keys_.begin(), keys_.end());
-      return;
-    }
-    int last = -1;
+    Databases whole = databases_;
     for (const std::string& key : keys_) {
-      const int database = backend::DatabaseOf(key);
-      if (std::exchange(last, database) == database) continue;
+      const auto database = static_cast<size_t>(backend::DatabaseOf(key));
+      if (needs_databases_) whole.set(database);
+      if (!whole[database]) turn.write_keys.push_back(key);
+    }
+    for (int database = 0; database < backend::kAllDatabases; ++database) {
+      if (!whole[static_cast<size_t>(database)]) continue;
       turn.write_ranges.push_back({.start = backend::SpaceStart(backend::kObjectSpace, database),
                                    .end = backend::SpaceEnd(backend::kObjectSpace, database)});
     }
@@ -65,6 +72,7 @@ class Losses {
   int count_ = 0;
   bool needs_turn_ = false;
   bool needs_databases_ = false;
+  Databases databases_;
   std::vector<std::string> keys_;  // Sorted.
 };
 

@@ -119,5 +119,53 @@ TEST_CASE("a script whose data can't be reached has no effect", "[cluster]") {
         "*4\r\n" + Bulk("1") + Bulk("1") + Bulk("1") + Bulk("1"));
 }
 
+// Calls `rival` just before the first commit begins.
+void BeforeCommit(Fixture& f, std::function<void()> rival) {
+  f.world.fate = [rival = std::move(rival)](const std::string&,
+                                            const kv::v1::Command& command) mutable {
+    if (command.has_prewrite() && rival != nullptr) std::exchange(rival, nullptr)();
+    return Fate::kArrives;
+  };
+}
+
+void StoreDirectly(Fixture& f, const std::string& stored_key) {
+  const uint64_t start = f.world.NextTimestamp();
+  f.world.data.Add(
+      stored_key,
+      {.commit = f.world.NextTimestamp(), .start = start, .value = CounterHeader() + "1"});
+}
+
+TEST_CASE("a script that lists keys and then writes runs again after a new key", "[cluster]") {
+  ScriptFixture f;
+  const std::string count = GENERATE("#redis.call('keys', 'seat*')", "#redis.call('scan', 0)[2]",
+                                     "redis.call('dbsize')", "redis.call('randomkey') and 1 or 0");
+  BeforeCommit(f, [&] { StoreDirectly(f, StoredKey(0, "seat1")); });
+  f.Eval("redis.call('set', 'count', " + count + ")");
+  CHECK(f({"GET", "count"}) == Bulk("1"));
+}
+
+TEST_CASE("a block that lists or clears keys runs again after a new key", "[cluster]") {
+  ScriptFixture f;
+  const Words command = GENERATE(Words{"KEYS", "*"}, Words{"FLUSHDB"});
+  f({"MULTI"});
+  f(command);
+  f({"SET", "own", "1"});
+  BeforeCommit(f, [&] { StoreDirectly(f, StoredKey(0, "new")); });
+  const bool lists = command[0] == "KEYS";
+  CHECK((f({"EXEC"}).find("new") != std::string::npos) == lists);
+  CHECK(f({"EXISTS", "new"}) == (lists ? ":1\r\n" : ":0\r\n"));
+}
+
+TEST_CASE("listed keys don't conflict with expiry, records or other databases", "[cluster]") {
+  ScriptFixture f;
+  f({"SET", "brief", "1", "PX", "100"});
+  BeforeCommit(f, [&] {
+    f.world.last_timestamp += uint64_t{200} << mvcc::Timestamp::kCounterBits;
+    StoreDirectly(f, backend::RecordKey({.id = 1, .slot = 7}, "member"));
+    StoreDirectly(f, StoredKey(1, "elsewhere"));
+  });
+  CHECK(f.Eval("local n = redis.call('dbsize') redis.call('set', 'n', n) return n") == ":1\r\n");
+}
+
 }  // namespace
 }  // namespace nokv::cluster

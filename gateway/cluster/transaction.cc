@@ -94,6 +94,7 @@ Transaction::Transaction(Context& context, KeyOwners& owners, Task& task,
 void Transaction::AddMembers() {
   const size_t first = learned_.size();
   learned_.resize(plan_.members.size());
+  unlocked_.resize(plan_.members.size());
   for (size_t i = first; i < plan_.members.size(); ++i) {
     const Member& member = plan_.members[i];
     for (const size_t index : member.pipeline->Next(member.run.commands)) {
@@ -282,6 +283,7 @@ std::optional<Outcome> Transaction::RunCommands(TransactionKeyspace& keyspace) {
     for (const TransactionKeyspace::Entry* const entry : keyspace.TakeUsed()) {
       used_.emplace_back(command.member, entry);
     }
+    unlocked_[command.member] |= keyspace.TakeUnlocked();
     if (!status.ok()) return OutcomeOf(status);
     if (plan_.commands > 1 && IsLarge(keyspace)) return RunAlone{};
     if (Injected(Fault::kReadJoinsSentRequest) || Injected(Fault::kWriteJoinsOldSnapshot)) {
@@ -442,7 +444,8 @@ void Transaction::SettleMember(size_t member, size_t commands, const Outcome& ou
     if (const auto* const conflict = std::get_if<Conflict>(&outcome)) {
       pipeline.NoteConflict(commands, {.used_keys = std::move(keys),
                                        .key = conflict->key,
-                                       .is_shared = plan_.members.size() > 1});
+                                       .is_shared = plan_.members.size() > 1,
+                                       .unlocked = unlocked_[member]});
     }
   }
 }

@@ -143,6 +143,7 @@ class Transaction final : private Fetcher {
   std::vector<std::pair<size_t, const TransactionKeyspace::Entry*>> used_;  // By which member.
 
   std::vector<std::vector<std::string>> learned_;  // By member.
+  std::vector<Databases> unlocked_;                // By member: see Loss.
   std::optional<size_t> troubled_;                 // The member whose command was left out.
 };
 

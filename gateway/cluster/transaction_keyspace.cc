@@ -102,6 +102,7 @@ absl::StatusOr<const Object*> TransactionKeyspace::Peek(int database, std::strin
   if (entries_.size() < kLockedPeeksMax || !backend::KeyFits(key)) return Find(database, key);
   std::string encoded = StoredKey(database, key);
   if (by_key_.contains(encoded)) return Find(database, key);
+  unlocked_.set(static_cast<size_t>(database));
   Entry& entry = peeked_.emplace_back(Entry{.key = std::move(encoded)});
   RETURN_IF_ERROR(Read(entry));
   return entry.object ? &*entry.object : nullptr;
@@ -141,6 +142,19 @@ absl::StatusOr<std::optional<backend::AddOutcome>> TransactionKeyspace::Add(int 
   return fetcher_.Add(StoredKey(database, key), delta);
 }
 
+absl::StatusOr<ScannedKeys> TransactionKeyspace::Scan(const KeyScan& scan) {
+  ASSIGN_OR_RETURN(ScannedKeys found, ScanKeys(data_, fetcher_, scan));
+  NoteScan(scan, found);
+  return found;
+}
+
+void TransactionKeyspace::NoteScan(const KeyScan& scan, const ScannedKeys& found) {
+  scanned_.push_back({.start = scan.start, .end = found.has_more ? found.next : scan.end});
+  for (int i = backend::DatabaseOf(scan.start); i < backend::DatabaseOf(scan.end); ++i) {
+    unlocked_.set(static_cast<size_t>(i));
+  }
+}
+
 void TransactionKeyspace::RemoveFound(ScannedKeys found) {
   for (backend::KeyRow& row : found.rows) {
     Entry& entry = Enter(std::move(row.encoded));
@@ -164,7 +178,7 @@ absl::Status TransactionKeyspace::Clear(std::optional<int> database) {
   KeyScan scan = ScanOfAll(database);
   // A commit with more keys than this is refused, so more rows are not needed.
   scan.rows_max = client::kTransactionKeysMax;
-  ASSIGN_OR_RETURN(ScannedKeys found, ScanKeys(data_, fetcher_, scan));
+  ASSIGN_OR_RETURN(ScannedKeys found, Scan(scan));
   RemoveAll(database, std::move(found));
   return absl::OkStatus();
 }
@@ -178,6 +192,7 @@ absl::StatusOr<std::string> TransactionKeyspace::ClearPart(std::optional<int> da
   ASSIGN_OR_RETURN(ScannedKeys found, ScanKeys(data_, fetcher_, scan));
   std::string next = found.has_more ? found.next : std::string();
   if (from.empty() && next.empty()) {
+    NoteScan(scan, found);
     RemoveAll(database, std::move(found));
   } else {
     RemoveFound(std::move(found));
@@ -192,7 +207,7 @@ absl::StatusOr<backend::KeyCounts> TransactionKeyspace::Count(int database) {
   if (!is_cleared) {
     KeyScan scan = ScanOfAll(database);
     scan.wants_rows = false;
-    ASSIGN_OR_RETURN(const ScannedKeys found, ScanKeys(data_, fetcher_, scan));
+    ASSIGN_OR_RETURN(const ScannedKeys found, Scan(scan));
     counts.keys = found.count;
   }
   const std::vector<KeyChange> changes = ChangesFrom({.database = database, .keys_max = SIZE_MAX});
@@ -223,7 +238,7 @@ absl::StatusOr<backend::KeyPage> TransactionKeyspace::List(const backend::ListRe
                        .rows_max = backend::RowsNeeded(request, source.changes),
                        .filter = request.filter,
                        .wants_types = request.wants_types};
-    ASSIGN_OR_RETURN(ScannedKeys found, ScanKeys(data_, fetcher_, scan));
+    ASSIGN_OR_RETURN(ScannedKeys found, Scan(scan));
     listed_.clear();
     for (const backend::KeyRow& row : found.rows) listed_.push_back(row.encoded);
     source.rows = std::move(found.rows);

@@ -6,7 +6,7 @@
 // contains the time.
 //
 // Records of large collections are read without locks: whoever changes them also changes the object
-// that owns them.
+// that owns them. Listed ranges have no locks either, so the commit checks them.
 //
 // Thread-safety: none.
 #pragma once
@@ -20,6 +20,7 @@
 #include "gateway/cluster/context.h"
 #include "gateway/cluster/fetcher.h"
 #include "gateway/cluster/key_scan.h"
+#include "gateway/cluster/losses.h"
 #include "gateway/cluster/snapshot_data.h"
 
 #include <absl/container/flat_hash_map.h>
@@ -71,6 +72,14 @@ class TransactionKeyspace final : public backend::Keyspace {
 
   // Returns the keys that were used since the last call. Some may be repeated.
   std::vector<const Entry*> TakeUsed() { return std::exchange(used_, {}); }
+
+  // The ranges that the commands have listed, and the keys that they have read without a lock.
+  const std::vector<client::KeyRange>& scanned() const { return scanned_; }
+
+  const std::deque<Entry>& peeked() const { return peeked_; }
+
+  // Returns the databases of such reads since the last call.
+  Databases TakeUnlocked() { return std::exchange(unlocked_, {}); }
 
   // Upper bounds for the keys and records that were changed, and for their size.
   size_t changes() const { return entries_.size() + record_changes_.size(); }
@@ -172,6 +181,8 @@ class TransactionKeyspace final : public backend::Keyspace {
   Entry& Enter(std::string encoded);
   absl::Status Read(Entry& entry);
   absl::Status RequireTime();
+  absl::StatusOr<ScannedKeys> Scan(const KeyScan& scan);
+  void NoteScan(const KeyScan& scan, const ScannedKeys& found);
   // `found` has all stored keys of the database, or of all databases.
   void RemoveAll(std::optional<int> database, ScannedKeys found);
   void RemoveFound(ScannedKeys found);
@@ -195,6 +206,8 @@ class TransactionKeyspace final : public backend::Keyspace {
   backend::Arena arena_{kChunkBytes};
   std::deque<Entry> entries_;
   std::deque<Entry> peeked_;  // They are not locked.
+  std::vector<client::KeyRange> scanned_;
+  Databases unlocked_;
   absl::flat_hash_map<std::string_view, Entry*> by_key_;
   backend::ChangedKeys<Entry> changed_;
   std::vector<const Entry*> used_;

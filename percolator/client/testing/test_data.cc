@@ -387,7 +387,7 @@ kv::v1::CheckReadsResponse TestData::CheckReads(const kv::v1::CheckReadsRequest&
       .ignored = SpanOf(request.ignored_start_ts()),
       .ignored_tags = SpanOf(request.ignored_tags()),
       .keys = KeysOf(request),
-      .records_max = 7,  // Small, so that results often have a second page.
+      .records_max = checked_records_max,
       .skipped = {.offset = request.skip_offset(), .byte_min = request.skip_byte_min()},
       .ignores_expiry = request.ignores_expiry()};
   for (const kv::v1::KeyRange& range : request.ranges()) {

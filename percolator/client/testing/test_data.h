@@ -47,6 +47,7 @@ class TestData {
 
   mvcc::TestStore store;
   bool is_old = false;  // Like an older store, it knows no conditions and no unconfirmed reads.
+  uint64_t checked_records_max = 7;  // Small, so that a check of reads often needs a second page.
 
  private:
   kv::v1::PrewriteResponse Prewrite(const kv::v1::PrewriteRequest& request);
