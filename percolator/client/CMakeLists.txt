@@ -26,7 +26,7 @@ nokv_library(client
 nokv_test(client_test
   SOURCES
     backoff_test.cc client_faults_test.cc client_test.cc commit_faults_test.cc commit_test.cc
-    database_test.cc planned_commit_test.cc
+    database_test.cc deadlines_test.cc planned_commit_test.cc
     known_faults_test.cc locks_test.cc many_regions_test.cc refusals_test.cc region_changes_test.cc
     failover_test.cc large_writes_test.cc transaction_test.cc turns_test.cc users_test.cc
     routing/region_cache_test.cc routing/store_reach_test.cc routing/tick_timer_test.cc

@@ -239,13 +239,16 @@ void Write(client::Client& client, v1::WriteRequest request, const Context& cont
   if (absl::Status status = CheckWrite(client, request); !status.ok()) return done(status);
   const mvcc::Timestamp id(request.id());
   if (request.has_add()) {
-    return client.Add(
-        {.key = request.key(), .delta = request.add(), .timeout = context.timeout, .id = id},
-        [key = request.key(),
-         done = std::move(done)](const absl::StatusOr<client::AddOutcome>& outcome) {
-          if (!outcome.ok()) return done(Translate(outcome.status()));
-          done(ResponseOf(key, *outcome));
-        });
+    return client.Add({.key = request.key(),
+                       .delta = request.add(),
+                       .timeout = context.timeout,
+                       .id = id,
+                       .deadline_ms = request.deadline_ms()},
+                      [key = request.key(),
+                       done = std::move(done)](const absl::StatusOr<client::AddOutcome>& outcome) {
+                        if (!outcome.ok()) return done(Translate(outcome.status()));
+                        done(ResponseOf(key, *outcome));
+                      });
   }
   using Kind = client::WriteRequest::Kind;
   const Kind kind = request.has_put() ? Kind::kPut : Kind::kDelete;
@@ -254,7 +257,8 @@ void Write(client::Client& client, v1::WriteRequest request, const Context& cont
                 .value = std::move(*request.mutable_put()),
                 .timeout = context.timeout,
                 .ttl_ms = request.ttl_ms(),
-                .id = id},
+                .id = id,
+                .deadline_ms = request.deadline_ms()},
                [done = std::move(done)](const absl::StatusOr<client::WriteOutcome>& outcome) {
                  if (!outcome.ok()) return done(Translate(outcome.status()));
                  if (const auto* conflict = std::get_if<client::Conflict>(&*outcome)) {
@@ -310,6 +314,7 @@ void Commit(client::Client& client, v1::CommitRequest request, const Context& co
   commit.finish_timeout = kCommitFinishTime;
   if (!context.user.empty()) commit.author = access::AuthorOf(context.user);
   commit.will_take_turn = request.will_take_turn();
+  commit.deadline_ms = request.deadline_ms();
   // `done` owns the call's memory, and the commit may go on after its answer.
   commit.memory = std::make_shared<client::Done<v1::CommitResponse>>(done);
   if (const absl::Status status = MoveCommit(client, request, commit); !status.ok()) {

@@ -216,6 +216,36 @@ bool OverlooksLatch() {
   return read->get().found().value() != "new";
 }
 
+bool CommitsAfterDeadline() {
+  TestCluster cluster;
+  cluster.MustPut("k", "old");
+  const StoreId leader = cluster.Leader();
+  const mvcc::Timestamp start(cluster.GetTimestamp());
+  kv::v1::Command late = cluster.PutCommand(leader, "k", "new", start.bits());
+  late.mutable_prewrite()->mutable_context()->set_deadline_ms(start.millis());
+  cluster.next_timestamp() += uint64_t{1} << mvcc::Timestamp::kCounterBits;
+  const ReplyPtr write = cluster.Submit(leader, late);
+  cluster.Settle();
+  return !write->prewrite().region_error().has_deadline_passed() || cluster.MustGet("k") != "old";
+}
+
+// Followers can confirm the read, but can't make the write durable.
+bool ReadsPastProposal() {
+  TestCluster cluster;
+  cluster.MustPut("k", "old");
+  const StoreId leader = cluster.Leader();
+  cluster.Freeze(NextOf(leader));
+  cluster.Freeze(NextOf(NextOf(leader)));
+  const ReplyPtr write = cluster.Put(leader, "k", "new");
+  cluster.Settle();
+  const ReplyPtr read = cluster.Get(leader, "k");
+  cluster.Settle();
+  cluster.Thaw(NextOf(leader));
+  cluster.Settle();
+  REQUIRE(IsDone(write));
+  return read->get().found().value() != "new";
+}
+
 bool AddsSideBySide() {
   TestCluster cluster;
   const StoreId leader = cluster.Leader();
@@ -309,6 +339,7 @@ constexpr Case kCases[] = {
     {Fault::kWorkerReadsLaterState, "a worker that sees half a commit", ReadsHalfOfTransaction},
     {Fault::kProposalKnownByIndexOnly, "the wrong acknowledgement", AcknowledgesAnothersEntry},
     {Fault::kUnknownIsRefused, "a refusal of what happens", RefusesWhatHappens},
+    {Fault::kDeadlineIgnored, "a write that lands after its deadline", CommitsAfterDeadline},
     {Fault::kAnswerBeforeApply, "an answer before it is committed", AnswersUncommitted},
     {Fault::kApplyWithoutEpochCheck, "apply without epoch check", AppliesForAnotherRange},
     {Fault::kMarkWithoutData, "a mark ahead of its data", LosesAppliedData},
@@ -327,6 +358,7 @@ constexpr Case kCases[] = {
     {Fault::kSleepsWithoutLeader, "a sleeping region that never elects a new leader",
      SleepsWithoutLeader},
     {Fault::kReadIgnoresLatches, "a snapshot that misses a write below it", OverlooksLatch},
+    {Fault::kNewestReadsAtOnce, "a read that misses a proposed write", ReadsPastProposal},
     {Fault::kWritesShareKeys, "two writes of a key side by side", AddsSideBySide},
     {Fault::kCheckIgnoresLatches, "a check that misses a write in progress", CommitsWriteSkew},
     {Fault::kCheckAtStart, "a version that expires before the commit", AcceptsExpiredVersion},

@@ -66,7 +66,7 @@ TEST_CASE("readers wait for writes that held the key before they came and may co
   REQUIRE(latches.BlocksAny("a", "c", after));
   REQUIRE(latches.BlocksAny("b", "", after));
   REQUIRE_FALSE(latches.BlocksAny("a", "b", after));
-  REQUIRE_FALSE(latches.Blocks("b", {.at = mvcc::Timestamp::Max(), .came = after.came}));
+  REQUIRE(latches.Blocks("b", {.at = mvcc::Timestamp::Max(), .came = after.came}));
 
   latches.SetCommit(1, Ts(60));
   REQUIRE_FALSE(latches.Blocks("b", after));

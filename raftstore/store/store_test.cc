@@ -117,8 +117,7 @@ TEST_CASE("reads that come together share one confirmation", "[store]") {
   REQUIRE(cluster.StatisticsOf(leader).read_rounds == before + 1);
 }
 
-TEST_CASE("a snapshot read waits for a write that may commit below it; the newest does not",
-          "[store]") {
+TEST_CASE("a read waits for a write that may commit below its timestamp", "[store]") {
   TestCluster cluster;
   cluster.MustPut("k", "old");
   const StoreId leader = cluster.Leader();
@@ -140,7 +139,7 @@ TEST_CASE("a snapshot read waits for a write that may commit below it; the newes
   REQUIRE(write->prewrite().done().one_phase_commit_ts() < late);
   REQUIRE(late_read->get().found().value() == "new");
   REQUIRE(early_read->get().found().value() == "old");
-  REQUIRE(newest->is_there());
+  REQUIRE(newest->get().found().value() == "new");
   REQUIRE(other_key->get().has_not_found());
 }
 

@@ -1,4 +1,5 @@
 // Tests of two-phase transactions on several stores: replication, retries, and new leaders.
+#include "percolator/mvcc/timestamp.h"
 #include "raftstore/store/test_cluster.h"
 
 namespace nokv::store::store_txn_test {
@@ -32,10 +33,12 @@ class Txns {
     return Run(leader, command).prewrite();
   }
 
-  kv::v1::CommitResponse Commit(uint64_t start, std::string_view key, uint64_t commit) {
+  kv::v1::CommitResponse Commit(uint64_t start, std::string_view key, uint64_t commit,
+                                uint64_t deadline_ms = 0) {
     return Send(key,
                 [&](Command& command, kv::v1::Context context) {
                   kv::v1::CommitRequest& request = *command.mutable_commit();
+                  context.set_deadline_ms(deadline_ms);
                   *request.mutable_context() = std::move(context);
                   request.add_keys(std::string(key));
                   request.set_start_ts(start);
@@ -88,6 +91,23 @@ class Txns {
 };
 
 }  // namespace
+
+TEST_CASE("a late commit can't land behind a reader that came after its deadline", "[store][txn]") {
+  TestCluster cluster(TwoRegions());
+  Txns txns(cluster);
+  const uint64_t start = cluster.GetTimestamp();
+  REQUIRE(txns.Prewrite(start, "a", "1").has_done());
+  const uint64_t commit = cluster.GetTimestamp();
+  const uint64_t deadline_ms = mvcc::Timestamp(commit).millis();
+  cluster.next_timestamp() += uint64_t{1} << mvcc::Timestamp::kCounterBits;
+  const uint64_t reader = cluster.GetTimestamp();
+  REQUIRE(txns.Status(start, reader, cluster.GetTimestamp()).has_alive());
+  REQUIRE(txns.Commit(start, "a", commit, deadline_ms).region_error().has_deadline_passed());
+
+  const uint64_t later = txns.Commit(start, "a", commit, deadline_ms + 1).done().commit_ts();
+  REQUIRE(later > reader);
+  REQUIRE(txns.Commit(start, "a", commit, deadline_ms).done().commit_ts() == later);
+}
 
 TEST_CASE("commands that ask for it wait for a young lock", "[store][txn]") {
   TestCluster cluster(TwoRegions());

@@ -63,8 +63,8 @@ class PartedCall : public std::enable_shared_from_this<PartedCall> {
   // command's context.
   virtual void Build(size_t begin, size_t end, kv::v1::Command* command) = 0;
 
-  // Same as RegionCall::is_write().
-  virtual bool is_write() const { return false; }
+  // Same as RegionCall::write_deadline().
+  virtual WriteDeadline* write_deadline() { return nullptr; }
 
   // Handles the answer. Must then call exactly one of Done(), TryAgain() and GiveUp() of the part,
   // immediately or later.
@@ -127,7 +127,7 @@ class PartedCall::Part final : public RegionCall {
   std::optional<Wait> Accept(const Answer& answer) override;
   void Fail(const absl::Status& status) override;
 
-  bool is_write() const override { return whole_->is_write(); }
+  WriteDeadline* write_deadline() override { return whole_->write_deadline(); }
 
   bool settles_open_attempts() const override { return true; }
 

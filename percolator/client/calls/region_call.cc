@@ -81,6 +81,9 @@ void RegionCall::Send(const Target& target) {
       static_cast<uint32_t>(std::max<int64_t>(absl::ToInt64Milliseconds(timeout), 1)));
   context.set_may_use_system_keys(core_.environment.options.key_owner == mvcc::KeyOwner::kSystem);
   context.set_restore_id(core_.environment.options.restore_id);
+  if (WriteDeadline* const deadline = write_deadline()) {
+    context.set_deadline_ms(deadline->ForAttempt(core_, timeout));
+  }
 
   ++attempts_;
   has_looked_up_ = false;
@@ -96,7 +99,7 @@ void RegionCall::Send(const Target& target) {
 
 void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> reply) {
   if (!reply.ok()) {
-    has_open_attempt_ |= is_write() && !WasNotSent(reply.status());
+    if (!WasNotSent(reply.status())) NoteNoAnswer();
     // A refusal also changes the target, because the other stores may accept the next operation.
     const Reaction reaction = ReactToSilence(target, core_.cache);
     if (users::IsRefusal(reply.status())) {
@@ -110,13 +113,13 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
   core_.cache.NoteAnswer(target.peer.store_id());
   if (reply->has_denied()) return GiveUp(DeniedError(reply->denied()));
   if (reply->has_unknown()) {
-    has_open_attempt_ |= is_write();
+    NoteNoAnswer();
     last_failure_ = fmt::format("store {} at {}: {}", target.peer.store_id(), target.address,
                                 reply->unknown().message());
     return Pause(Wait::kMoved);
   }
   if (!IsAnswer(sent_, *reply)) {
-    has_open_attempt_ |= is_write();
+    NoteNoAnswer();
     return GiveUp(InternalError("{}: store {} at {} sent an answer of the wrong kind", Describe(),
                                 target.peer.store_id(), target.address));
   }
@@ -126,6 +129,13 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
     // Only an attempt that is admitted can tell what has become of the open one.
     const bool must_find_out = has_open_attempt_ && !settles_open_attempts();
     if (error->has_key_too_hot() && must_find_out) return Pause(Wait::kBusy);
+    const WriteDeadline* const deadline = write_deadline();
+    if (error->has_deadline_passed() && deadline != nullptr && !deadline->is_given()) {
+      // PD's time is further than this client has estimated.
+      return core_.timestamps.GetShared(
+          goal_.deadline_nanos,
+          [self = shared_from_this()](const auto&) { self->Pause(Wait::kStale); });
+    }
     const Reaction reaction = ReactTo(*error, target, core_.cache);
     if (!reaction.failure.ok()) return GiveUp(reaction.failure);
     if (error->has_epoch_not_match()) NoteOldRoute();
@@ -139,9 +149,16 @@ void RegionCall::TakeReply(const Target& target, absl::StatusOr<CommandResult> r
 
 // Like an attempt that has timed out, the abandoned one may still be executed.
 void RegionCall::Abandon(uint64_t store_id) {
-  has_open_attempt_ |= is_write();
+  NoteNoAnswer();
   last_failure_ = fmt::format("store {} did not answer, and no longer leads the region", store_id);
   Pause(Wait::kHint);
+}
+
+void RegionCall::NoteNoAnswer() {
+  WriteDeadline* const deadline = write_deadline();
+  if (deadline == nullptr) return;
+  has_open_attempt_ = true;
+  deadline->NoteOpenAttempt();
 }
 
 void RegionCall::TryAgain(Wait wait) {

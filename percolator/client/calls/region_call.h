@@ -16,6 +16,7 @@
 
 #include "percolator/client/backoff.h"
 #include "percolator/client/calls/core.h"
+#include "percolator/client/calls/write_deadline.h"
 #include "percolator/client/routing/region_cache.h"
 #include "proto/kv.pb.h"
 
@@ -38,7 +39,6 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
     // If true, the command goes to the region just before `key` instead. If `key` is empty, the
     // command goes to the last region.
     bool is_before = false;
-    bool is_write = false;  // See is_write().
     uint64_t deadline_nanos = 0;
     // A store that does not answer within this time counts as dead. 0: use the client's option.
     absl::Duration attempt_timeout = absl::ZeroDuration();
@@ -64,8 +64,8 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
   // Ends the call with a failure.
   virtual void Fail(const absl::Status& status) = 0;
 
-  // Whether the last command can write data. If so, an attempt without a reply is open.
-  virtual bool is_write() const { return goal_.is_write; }
+  // Null unless the last command can commit data. Then an attempt without a reply is open.
+  virtual WriteDeadline* write_deadline() { return nullptr; }
 
   // Whether Fail() finds out the outcome of open attempts itself. Then GiveUp() passes its status
   // to Fail() unchanged.
@@ -102,6 +102,7 @@ class RegionCall : public LeaderSearch::Caller, public std::enable_shared_from_t
   void Send(const Target& target);
   void TakeReply(const Target& target, absl::StatusOr<kv::v1::CommandResult> reply);
   void Abandon(uint64_t store_id) override;
+  void NoteNoAnswer();
 
   const std::string& key_in_region() const override { return goal_.key; }
 

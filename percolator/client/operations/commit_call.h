@@ -49,7 +49,7 @@ class CommitCall final : public PartedCall {
   size_t CommandEnd(size_t begin, size_t end) const override;
   void Build(size_t begin, size_t end, kv::v1::Command* command) override;
 
-  bool is_write() const override { return is_one_phase_; }
+  WriteDeadline* write_deadline() override { return is_one_phase_ ? &deadline_ : nullptr; }
 
   void Accept(const std::shared_ptr<Part>& part, const Answer& answer) override;
   void TakeDone(Part& part, const kv::v1::PrewriteDone& done);
@@ -98,6 +98,7 @@ class CommitCall final : public PartedCall {
   const mvcc::TransactionName transaction_;
   const size_t bytes_;  // Total size of keys and values.
   Done<CommitOutcome> done_;
+  WriteDeadline deadline_{request_.deadline_ms};
   LargeWrites::Ticket ticket_;  // Until the answer.
   CoveredReads covered_reads_;
 

@@ -31,9 +31,8 @@ absl::Status StillRunning(const absl::Status& failure) {
 class CommitCall::PrimaryCommit final : public RegionCall {
  public:
   PrimaryCommit(std::shared_ptr<CommitCall> whole, mvcc::Timestamp commit)
-      : RegionCall(
-            whole->core_,
-            {.key = whole->primary(), .is_write = true, .deadline_nanos = whole->deadline_nanos()}),
+      : RegionCall(whole->core_,
+                   {.key = whole->primary(), .deadline_nanos = whole->deadline_nanos()}),
         whole_(std::move(whole)),
         commit_(commit) {}
 
@@ -79,6 +78,8 @@ class CommitCall::PrimaryCommit final : public RegionCall {
     const bool is_time_up = absl::IsUnavailable(status) || absl::IsUnknown(status);
     is_time_up ? whole_->Tell(status) : whole_->RollBack(status);
   }
+
+  WriteDeadline* write_deadline() override { return &whole_->deadline_; }
 
   std::string Describe() const override { return whole_->Describe(); }
 
@@ -193,7 +194,7 @@ void CommitCall::Tell(absl::StatusOr<CommitOutcome> outcome) {
     }
   }
   core_.large_writes.Leave(std::exchange(ticket_, {}), outcome.ok());
-  End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
+  deadline_.End<CommitOutcome>(core_, std::move(done_), std::move(outcome));
   if (request_.memory != nullptr) {
     for (Mutation& mutation : request_.mutations) std::string().swap(mutation.value);
     core_.environment.gate->Leave([memory = std::move(request_.memory)] {});

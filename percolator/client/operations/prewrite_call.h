@@ -39,8 +39,8 @@ class PrewriteCall : public RegionCall {
   }
 
  protected:
-  PrewriteCall(Core& core, Goal goal, Done<Outcome> done)
-      : RegionCall(core, std::move(goal)), done_(std::move(done)) {}
+  PrewriteCall(Core& core, Goal goal, Done<Outcome> done, uint64_t deadline_ms = 0)
+      : RegionCall(core, std::move(goal)), deadline_(deadline_ms), done_(std::move(done)) {}
 
   virtual void FillMutation(kv::v1::Mutation* mutation) const = 0;
   virtual bool IsBlind() const = 0;
@@ -80,8 +80,8 @@ class PrewriteCall : public RegionCall {
   void Fail(const absl::Status& status) override {
     if (Renew(status)) return;
     const Cause cause = CauseOf(status);
-    const bool may_pass =
-        cause == Cause::kDiskFull || cause == Cause::kKeyTooHot || cause == Cause::kBeingRestored;
+    const bool may_pass = cause == Cause::kDiskFull || cause == Cause::kKeyTooHot ||
+                          cause == Cause::kBeingRestored || cause == Cause::kRolledBack;
     may_pass ? Refuse(status) : Finish(status);
   }
 
@@ -97,7 +97,7 @@ class PrewriteCall : public RegionCall {
 
   void Finish(absl::StatusOr<Outcome> outcome) {
     core_.large_writes.Leave(ticket_, outcome.ok());
-    End<Outcome>(core_, std::move(done_), std::move(outcome));
+    deadline_.End<Outcome>(core_, std::move(done_), std::move(outcome));
   }
 
   std::string Describe() const override {
@@ -109,10 +109,16 @@ class PrewriteCall : public RegionCall {
   // How long the lock lives if a store can't commit the write in one phase.
   static constexpr uint64_t kLockTtlMs = 3000;
 
+  WriteDeadline* write_deadline() override { return &deadline_; }
+
   void TakeStart() {
     // A time to live counts from a new timestamp. The estimate of PD's time is far behind after a
-    // pause of this machine.
-    if (NeedsTime()) return core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp());
+    // pause of this machine. For a deadline any timestamp will do.
+    const bool lacks_time = start_ != mvcc::Timestamp() && !deadline_.is_given() &&
+                            core_.timestamps.latest() == mvcc::Timestamp();
+    if (NeedsTime() || lacks_time) {
+      return core_.timestamps.Get(goal().deadline_nanos, LocateAfterTimestamp());
+    }
     if (start_ != mvcc::Timestamp()) return Locate();
     may_renew_ = core_.timestamps.HasOnlyOldSpares();
     core_.timestamps.GetPrefetched(goal().deadline_nanos, LocateAfterTimestamp());
@@ -251,6 +257,7 @@ class PrewriteCall : public RegionCall {
   bool may_renew_ = false;
   bool was_sent_ = false;
   LargeWrites::Ticket ticket_;
+  WriteDeadline deadline_;
   Done<Outcome> done_;
 };
 

@@ -77,7 +77,7 @@ class BlindDeletes final : public PartedCall {
     return EndOfKeys(begin, end, kDeletesPerCommand);
   }
 
-  bool is_write() const override { return true; }
+  WriteDeadline* write_deadline() override { return &deadline_; }
 
   void Build(size_t begin, size_t end, kv::v1::Command* command) override {
     kv::v1::PrewriteRequest& request = *command->mutable_prewrite();
@@ -125,7 +125,7 @@ class BlindDeletes final : public PartedCall {
   }
 
   void Ended() override {
-    if (!failure_.ok()) return End<DeletedPart>(core_, std::move(done_), failure_);
+    if (!failure_.ok()) return deadline_.EndAfterOpenAttempts(core_, std::move(done_), failure_);
     End<DeletedPart>(core_, std::move(done_),
                      DeletedPart{.keys = page_.rows.size(), .resume = page_.resume});
   }
@@ -140,6 +140,7 @@ class BlindDeletes final : public PartedCall {
   // The end of the shortest attempt, by its first key. A store recognizes a repeat by one key. So
   // after a merge, its answer may hold only for the keys of a shorter attempt.
   std::map<size_t, size_t> shortest_ends_;
+  WriteDeadline deadline_;
   absl::Status failure_;
 };
 

@@ -118,7 +118,6 @@ absl::Status CheckWriteIf(const WriteIfRequest& request, mvcc::KeyOwner owner) {
 void StartWriteIf(Core& core, WriteIfRequest request, Done<WriteOutcome> done) {
   if (!Begin(core, CheckWriteIf(request, core.environment.options.key_owner), done)) return;
   RegionCall::Goal goal{.key = request.mutations.front().key,
-                        .is_write = true,
                         .deadline_nanos = core.environment.DeadlineAfter(request.timeout)};
   std::make_shared<WriteIfCall>(core, std::move(goal), std::move(request), std::move(done))
       ->Start({});

@@ -31,7 +31,8 @@ uint64_t HashOfWrite(std::string_view head, std::string_view value) {
 class WriteCall final : public PrewriteCall<WriteOutcome> {
  public:
   WriteCall(Core& core, Goal goal, WriteRequest request, Done<WriteOutcome> done)
-      : PrewriteCall(core, std::move(goal), std::move(done)), request_(std::move(request)) {}
+      : PrewriteCall(core, std::move(goal), std::move(done), request.deadline_ms),
+        request_(std::move(request)) {}
 
  private:
   void FillMutation(kv::v1::Mutation* mutation) const override {
@@ -76,7 +77,8 @@ class WriteCall final : public PrewriteCall<WriteOutcome> {
 class AddCall final : public PrewriteCall<AddOutcome> {
  public:
   AddCall(Core& core, Goal goal, AddRequest request, Done<AddOutcome> done)
-      : PrewriteCall(core, std::move(goal), std::move(done)), request_(std::move(request)) {}
+      : PrewriteCall(core, std::move(goal), std::move(done), request.deadline_ms),
+        request_(std::move(request)) {}
 
  private:
   void FillMutation(kv::v1::Mutation* mutation) const override {
@@ -194,7 +196,6 @@ void StartWrite(Core& core, WriteRequest request, Done<WriteOutcome> done) {
     const auto call = std::make_shared<WriteCall>(
         core,
         WriteCall::Goal{.key = admitted.key,
-                        .is_write = true,
                         .deadline_nanos = core.environment.DeadlineAfter(admitted.timeout)},
         std::move(admitted), std::move(done));
     call->set_ticket(ticket);
@@ -214,7 +215,6 @@ void StartAdd(Core& core, AddRequest request, Done<AddOutcome> done) {
   const auto call = std::make_shared<AddCall>(
       core,
       AddCall::Goal{.key = request.key,
-                    .is_write = true,
                     .deadline_nanos = core.environment.DeadlineAfter(request.timeout)},
       std::move(request), std::move(done));
   call->set_hash(hash);

@@ -20,6 +20,12 @@ constexpr absl::Duration kFreshSpareAge = absl::Milliseconds(20);
 // Older stores search 65,536 versions at most. No key gets so many in this time.
 constexpr absl::Duration kSpareAgeMax = absl::Seconds(15);
 
+// PD's time runs 1 % slower while it is ahead of PD's clock.
+constexpr uint64_t kNanosPerPdMilli = 1'010'102;
+
+// AwaitMillisAbove() waits so long for an answer. The time is also the margin of its estimate.
+constexpr absl::Duration kPatienceWithPd = absl::Milliseconds(200);
+
 }  // namespace
 
 absl::Status FromFutureError(mvcc::Timestamp timestamp, mvcc::Timestamp now) {
@@ -54,6 +60,23 @@ void TimestampSource::CheckStart(mvcc::Timestamp start, uint64_t deadline_nanos,
         "timestamp, or check the key's version instead",
         start.bits()));
   });
+}
+
+uint64_t TimestampSource::MillisAt(uint64_t nanos) const {
+  return latest_.millis() + (nanos - answered_nanos_) / kNanosPerPdMilli;
+}
+
+void TimestampSource::AwaitMillisAbove(uint64_t millis, std::function<void()> done) {
+  if (latest_.millis() > millis) return done();
+  if (const uint64_t now_ms = MillisAt(environment_.now_nanos()); now_ms <= millis) {
+    return environment_.After(
+        absl::Nanoseconds((millis + 1 - now_ms) * kNanosPerPdMilli),
+        [this, millis, done = std::move(done)] { AwaitMillisAbove(millis, done); });
+  }
+  GetShared(environment_.DeadlineAfter(kPatienceWithPd),
+            [this, millis, done = std::move(done)](const absl::StatusOr<mvcc::Timestamp>& now) {
+              now.ok() ? AwaitMillisAbove(millis, done) : done();
+            });
 }
 
 void TimestampSource::GetPrefetched(uint64_t deadline_nanos, WaiterDone done) {
@@ -152,6 +175,7 @@ void TimestampSource::Take(const absl::StatusOr<pd::v1::TsoResponse>& response,
         InternalError("PD sent a wrong answer: {} timestamps from {} on", count, first.bits()));
   }
   environment_.pd_clock.Learn(first.bits(), asked_nanos, environment_.now_nanos());
+  answered_nanos_ = environment_.now_nanos();
   history_ = mvcc::Timestamp(response->history_ts());
   commit_marks_ts_ = response->commit_marks_ts();
   latest_ = std::max(latest_, mvcc::Timestamp(first.bits() + count - 1));

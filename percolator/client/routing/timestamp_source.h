@@ -48,6 +48,14 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   // The highest timestamp received so far. PD gives out only higher timestamps from now on.
   mvcc::Timestamp latest() const { return latest_; }
 
+  // A low estimate of PD's time at `nanos`, in Unix milliseconds. Unlike PdClock, it goes back if
+  // PD's time has stood still.
+  uint64_t MillisAt(uint64_t nanos) const;
+
+  // Calls `done` when PD has given out a timestamp whose milliseconds are above `millis`. If PD
+  // doesn't answer, MillisAt() decides.
+  void AwaitMillisAbove(uint64_t millis, std::function<void()> done);
+
   // The start of the cluster's history, as of latest(): see TsoResponse.
   mvcc::Timestamp history() const { return history_; }
 
@@ -93,6 +101,7 @@ class TimestampSource final : public PdQueue<mvcc::Timestamp> {
   size_t writes_per_period_ = 0;  // The higher count of this period and the one before.
 
   mvcc::Timestamp latest_;
+  uint64_t answered_nanos_ = 0;  // When PD last answered.
   mvcc::Timestamp history_;
   uint64_t commit_marks_ts_ = 0;  // See TsoResponse.
 };

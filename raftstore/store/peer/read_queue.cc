@@ -329,7 +329,8 @@ bool ReadQueue::MustWaitForWrite(const Pending& read, const CommandResult& answe
 bool ReadQueue::IsBlocked(const Waiter& waiter) const {
   const Command& command = waiter.pending->command;
   const ReadPoint read{.at = ReadTimestamp(command), .came = waiter.came};
-  if (core_.latches.empty()) return false;
+  if (core_.latches.empty() || GuardOf(command) != nullptr) return false;
+  if (read.at == mvcc::Timestamp::Max() && Injected(Fault::kNewestReadsAtOnce)) return false;
   if (command.has_get()) return core_.latches.Blocks(command.get().key(), read);
   if (command.has_batch_get()) {
     for (const std::string& key : command.batch_get().keys()) {

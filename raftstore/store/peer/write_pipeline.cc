@@ -234,6 +234,7 @@ void WritePipeline::Stamp(WriteId id, const absl::StatusOr<mvcc::Timestamp>& com
     write.state = WriteState::kRunnable;
     return runnable_.push_back(id);
   }
+  if (Refusal late = CheckDeadline(write.pending->command, *commit)) return Refuse(id, *late);
   write.commit = *commit;
   write.floor_ts = commit->bits();
   core_.latches.SetCommit(id, *commit);

@@ -87,6 +87,9 @@ void WritePipeline::EvaluateTxn(WriteId id, Write& write) {
   }
   TakeBackForgotten(command, core_.region, *evaluated);
   if (evaluated->changes.empty()) return AnswerNothingWritten(id, std::move(evaluated->answer));
+  // Readers may have raised the commit timestamp above that of the request.
+  const mvcc::Timestamp commit(evaluated->answer.commit().done().commit_ts());
+  if (Refusal late = CheckDeadline(command, commit)) return Refuse(id, *late);
   const size_t bytes = command::SizeBytes(evaluated->changes) + command::kEntryHeaderBytes;
   if (bytes > command::kEntryBytesMax) {
     return Refuse(id, EntryTooLarge(core_.region.id, bytes, command::kEntryBytesMax));

@@ -67,13 +67,13 @@ bool Latches::IsBlocking(const Line& line, const ReadPoint& read) const {
 }
 
 bool Latches::Blocks(std::string_view key, const ReadPoint& read) const {
-  if (read.at == mvcc::Timestamp::Max() || Injected(Fault::kReadIgnoresLatches)) return false;
+  if (Injected(Fault::kReadIgnoresLatches)) return false;
   const auto line = lines_.find(key);
   return line != lines_.end() && IsBlocking(line->second, read);
 }
 
 bool Latches::BlocksAny(std::string_view start, std::string_view end, const ReadPoint& read) const {
-  if (read.at == mvcc::Timestamp::Max() || Injected(Fault::kReadIgnoresLatches)) return false;
+  if (Injected(Fault::kReadIgnoresLatches)) return false;
   for (auto at = lines_.lower_bound(start); at != lines_.end(); ++at) {
     if (!end.empty() && at->first >= end) return false;
     if (IsBlocking(at->second, read)) return true;

@@ -2,9 +2,10 @@
 // evaluated at the same time, and reads know which keys are about to change.
 //
 // Each key has a queue of writes, in order of arrival. A write holds its latches from the moment
-// when it is first in the queues of all its keys until its release. Meanwhile, snapshot reads of
-// these keys wait if the write may commit at or below their timestamp. Reads of the newest versions
-// ignore latches. A write joins all its queues at once, so writes can't deadlock.
+// when it is first in the queues of all its keys until its release. Meanwhile, reads of these
+// keys wait if the write may commit at or below their timestamp. Reads of the newest versions wait
+// too, because the write's client may have reported an unknown outcome. A write joins all its
+// queues at once, so writes can't deadlock.
 //
 // Invariant: a key has a queue (`Line`) if and only if a write is in it.
 //
@@ -64,7 +65,7 @@ class Latches {
   // True if the write `last` or an earlier one holds a latch in [start, end), or waits for one.
   bool IsWantedUpTo(WriteId last, std::string_view start, std::string_view end) const;
 
-  // True if a snapshot read of the key must wait: a write held the latch when the read arrived, and
+  // True if a read of the key must wait: a write held the latch when the read arrived, and
   // may commit at or below the read's timestamp. A write that got the latch later doesn't block the
   // read. Its commit timestamp is requested later, so it is higher than the read's timestamp.
   bool Blocks(std::string_view key, const ReadPoint& read) const;

@@ -1,6 +1,7 @@
 #include "raftstore/store/requests/request.h"
 
 #include "engine/base/expiry_date.h"
+#include "raftstore/store/runtime/injected_fault.h"
 
 #include <algorithm>
 #include <span>
@@ -66,6 +67,17 @@ Refusal CheckRange(const kv::v1::ScanRequest& request, const Region& region) {
 }
 
 }  // namespace
+
+Refusal CheckDeadline(const Command& command, mvcc::Timestamp commit) {
+  const uint64_t deadline_ms = ContextOf(command)->deadline_ms();
+  if (deadline_ms == 0 || commit.millis() <= deadline_ms || Injected(Fault::kDeadlineIgnored)) {
+    return std::nullopt;
+  }
+  RegionError error;
+  error.set_message(fmt::format("the write is {} ms late", commit.millis() - deadline_ms));
+  error.mutable_deadline_passed();
+  return error;
+}
 
 Refusal CheckOwner(std::string_view key, const Context& context) {
   const absl::Status status = mvcc::CheckKey(key, OwnerOf(context));

@@ -36,6 +36,9 @@ Refusal CheckStore(const kv::v1::Context& context, const Ident& ident);
 // epoch.
 Refusal CheckRegion(const kv::v1::Context& context, const Region& region, PeerId peer);
 
+// Checks that the command's deadline allows a commit at this timestamp.
+Refusal CheckDeadline(const Command& command, mvcc::Timestamp commit);
+
 // Checks that the sender of the context may use the key.
 Refusal CheckOwner(std::string_view key, const kv::v1::Context& context);
 

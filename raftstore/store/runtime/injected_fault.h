@@ -32,6 +32,7 @@ enum class Fault : uint8_t {
   // Outcomes of proposals.
   kProposalKnownByIndexOnly,  // Another leader's entry at the same index counts as the proposal.
   kUnknownIsRefused,          // A deposed leader refuses writes that may still be committed.
+  kDeadlineIgnored,           // A write commits after its deadline.
   kAnswerBeforeApply,         // A write is answered as soon as it is proposed.
 
   // Apply.
@@ -63,6 +64,7 @@ enum class Fault : uint8_t {
 
   // Latches.
   kReadIgnoresLatches,  // A snapshot read ignores a write that may commit below its timestamp.
+  kNewestReadsAtOnce,   // A read of the newest version ignores a write in progress.
   kWritesShareKeys,     // Two writes of a key are evaluated at the same time.
 
   // Conditions of one-phase writes.
