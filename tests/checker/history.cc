@@ -155,6 +155,7 @@ class Parser {
       open.end = at;
       if (!TakeResults(words, &open)) return "wrong results";
     }
+    if (word == "unknown") open.reported = at;
     if (!words.done()) return "more than an outcome";
     if (word != "fail") history_.push_back(std::move(open));
     client.open.reset();
@@ -189,7 +190,8 @@ std::string CallLine(const Operation& operation) {
 
 std::string EndLine(const Operation& operation) {
   if (!operation.is_known()) {
-    return fmt::format("{} {} unknown\n", operation.call, operation.client);
+    if (operation.reported == kNever) return {};
+    return fmt::format("{} {} unknown\n", operation.reported, operation.client);
   }
   return fmt::format("{} {} ok{}\n", operation.end, operation.client, Results(operation));
 }
@@ -210,8 +212,7 @@ std::string FormatHistory(const History& history) {
   std::vector<Line> lines;
   for (const Operation* operation : operations) {
     lines.push_back({operation->call, CallLine(*operation)});
-    lines.push_back(
-        {operation->is_known() ? operation->end : operation->call, EndLine(*operation)});
+    lines.push_back({std::min(operation->end, operation->reported), EndLine(*operation)});
   }
   // The sort is stable, so the lines of one client stay in their order.
   std::stable_sort(lines.begin(), lines.end(),

@@ -33,7 +33,8 @@ std::string_view KindName(OperationKind kind);
 struct Operation {
   uint64_t client = 0;
   Time call = 0;
-  Time end = kNever;  // kNever: unknown outcome. It may happen at any later time, or never.
+  Time end = kNever;       // kNever: unknown outcome. It happens until `reported`, or never.
+  Time reported = kNever;  // When the database reported an unknown outcome; kNever: it hasn't.
 
   OperationKind kind = OperationKind::kGet;
   std::string key = {};
@@ -60,7 +61,7 @@ inline constexpr std::string_view kHistoryHeader = "nokv-history 1\n";
 std::string CallLine(const Operation& operation);
 
 // The line that a client writes after the operation: its result at `end`, or that its outcome is
-// unknown.
+// unknown. Empty if nothing was reported.
 std::string EndLine(const Operation& operation);
 
 // Header and lines, in order of time.

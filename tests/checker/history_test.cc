@@ -75,6 +75,7 @@ TEST_CASE("what never ended is unknown, what failed is left out", "[checker]") {
   REQUIRE(history.size() == 3);
   REQUIRE(history[0].value == "c");
   REQUIRE_FALSE(history[0].is_known());
+  REQUIRE(history[0].reported == 21);
   REQUIRE(history[1].kind == OperationKind::kGet);
   REQUIRE(history[2].value == "a");
   REQUIRE_FALSE(history[2].is_known());

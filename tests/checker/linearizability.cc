@@ -95,11 +95,11 @@ absl::StatusOr<Report> CheckLinearizable(const History& history, const ModelFact
   const auto time_max = static_cast<uint64_t>(absl::ToInt64Nanoseconds(limits.time_max));
   const auto has_time = [&] { return clock.MonotonicNanos() - started <= time_max; };
 
-  std::vector<History> parts = SplitByKey(history);
+  const std::vector<History> parts = SplitByKey(history);
   Report report;
   report.operations = history.size();
   report.keys = parts.size();
-  for (History& operations : parts) {
+  for (const History& operations : parts) {
     const std::unique_ptr<Model> model = new_model();
     ASSIGN_OR_RETURN(const std::vector<Action> actions, CompileAll(operations, *model));
     Search search(operations, actions, *model, [&](size_t memory_bytes) {
@@ -112,7 +112,7 @@ absl::StatusOr<Report> CheckLinearizable(const History& history, const ModelFact
       report.unknown_keys.push_back(operations.front().key);
     } else if (result == Search::Result::kNone) {
       report.verdict = Verdict::kNotLinearizable;
-      report.bad = Explain(std::move(operations), search);
+      report.bad = Explain(operations, search);  // The search still reads them.
       break;
     }
   }

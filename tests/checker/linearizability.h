@@ -2,8 +2,8 @@
 //
 // Such a history is linearizable: each operation can be placed at one moment between its call and
 // its end, so that in the order of these moments every result agrees with the model (Herlihy and
-// Wing, 1990). An operation of unknown outcome may be placed at any time after its call, or
-// nowhere.
+// Wing, 1990). An operation of unknown outcome may be placed between its call and the report of
+// that outcome, or nowhere.
 //
 // Each key is checked by itself: a history is linearizable if each key's part is
 // (P-compositionality, Horn and Kroening, 2015). The search is that of Wing and Gong (1993), and

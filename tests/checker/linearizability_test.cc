@@ -86,8 +86,18 @@ TEST_CASE("a value that nobody wrote is found", "[checker]") {
   REQUIRE_FALSE(IsGoodRegister("1 1 put \"j\" \"v\"\n2 1 ok\n3 2 get \"k\"\n4 2 ok \"v\"\n"));
 }
 
-TEST_CASE("a write of unknown outcome may appear late, or never, but only once", "[checker]") {
-  const std::string lost = "1 1 put \"k\" \"v\"\n2 1 unknown\n";
+TEST_CASE("a write that was reported as unknown can't land later", "[checker]") {
+  const std::string reported = "1 1 put \"k\" \"v\"\n9 1 unknown\n";
+  const std::string found = "100 3 get \"k\"\n101 3 ok \"v\"\n";
+  const std::string absent = "10 2 get \"k\"\n11 2 ok -\n";
+  REQUIRE(IsGoodRegister(reported + found));
+  REQUIRE(IsGoodRegister(reported + absent));
+  REQUIRE(IsGoodRegister(reported + "8 2 get \"k\"\n11 2 ok -\n" + found));
+  REQUIRE_FALSE(IsGoodRegister(reported + absent + found));
+}
+
+TEST_CASE("a write without any answer may appear late, or never, but only once", "[checker]") {
+  const std::string lost = "1 1 put \"k\" \"v\"\n";
   const std::string absent = "10 2 get \"k\"\n11 2 ok -\n";
   const std::string late = "100 3 get \"k\"\n101 3 ok \"v\"\n";
   const std::string gone = "110 4 get \"k\"\n111 4 ok -\n";
@@ -141,8 +151,8 @@ TEST_CASE("a counter counts each increment once", "[checker]") {
   // One increment happened twice, as after a retry that the server did not recognise.
   REQUIRE_FALSE(IsGoodCounter("1 1 incr \"n\" 1\n2 1 ok 1\n3 1 get \"n\"\n4 1 ok \"2\"\n"));
   REQUIRE_FALSE(IsGoodCounter("1 1 incr \"n\" 5\n2 1 ok 10\n"));
-  // An increment of unknown outcome may happen once, late, or not at all; not twice.
-  const std::string lost = "1 1 incr \"n\" 1\n2 1 unknown\n";
+  // An increment without any answer may happen once, late, or not at all; not twice.
+  const std::string lost = "1 1 incr \"n\" 1\n";
   REQUIRE(IsGoodCounter(lost + "3 2 incr \"n\" 1\n4 2 ok 1\n5 2 incr \"n\" 1\n6 2 ok 3\n"));
   REQUIRE(IsGoodCounter(lost + "3 2 incr \"n\" 1\n4 2 ok 1\n5 2 incr \"n\" 1\n6 2 ok 2\n"));
   REQUIRE_FALSE(IsGoodCounter(lost + "3 2 incr \"n\" 1\n4 2 ok 3\n"));

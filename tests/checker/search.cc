@@ -40,7 +40,8 @@ Search::Search(const History& operations, const std::vector<Action>& actions, co
     bit_[i] = unknowns_.size();
     size_t twin = unknowns_.size();
     for (size_t u = unknowns_.size(); u-- > 0 && twin == unknowns_.size();) {
-      if (actions[unknowns_[u]] == actions[i]) twin = u;
+      const bool ends_first = operations[unknowns_[u]].reported <= operations[i].reported;
+      if (ends_first && actions[unknowns_[u]] == actions[i]) twin = u;
     }
     twin_.push_back(twin);
     unknowns_.push_back(i);
@@ -72,6 +73,7 @@ void Search::SortEvents() {
 void Search::Restart() {
   state_ = model_.initial();
   has_unseen_ = false;
+  latest_call_ = 0;
   known_left_ = 0;
   taken_.clear();
   std::fill(known_bits_.begin(), known_bits_.end(), 0);
@@ -107,7 +109,9 @@ void Search::Take(size_t operation, uint64_t next_state, bool is_forced) {
   taken_.push_back({.operation = operation,
                     .state_before = state_,
                     .is_forced = is_forced,
-                    .unseen_before = has_unseen_});
+                    .unseen_before = has_unseen_,
+                    .latest_call_before = latest_call_});
+  latest_call_ = std::max(latest_call_, operations_[operation].call);
   state_ = next_state;
   const size_t bit = bit_[operation];
   has_unseen_ = end_event_[operation] == 0;
@@ -138,7 +142,19 @@ void Search::Untake() {
   }
   state_ = last.state_before;
   has_unseen_ = last.unseen_before;
+  latest_call_ = last.latest_call_before;
   taken_.pop_back();
+}
+
+bool Search::IsOpen(size_t u) const {
+  return !HasBit(unknown_bits_, u) && operations_[unknowns_[u]].reported >= latest_call_;
+}
+
+bool Search::ClosesUnknown(size_t operation) const {
+  for (size_t u = 0; u < unknowns_.size(); ++u) {
+    if (operations_[unknowns_[u]].reported < operations_[operation].call && IsOpen(u)) return true;
+  }
+  return false;
 }
 
 Search::Choice Search::Enter() {
@@ -146,7 +162,8 @@ Search::Choice Search::Enter() {
     const uint32_t next = events_[event].next;
     const size_t operation = events_[event].operation;
     const bool fits = actions_[operation].is_observation() &&
-                      model_.Step(state_, actions_[operation]).has_value();
+                      model_.Step(state_, actions_[operation]).has_value() &&
+                      !ClosesUnknown(operation);
     // The next event may be the operation's own end, which leaves the list too. Go on after it.
     const uint32_t after = next == end_event_[operation] ? events_[next].next : next;
     if (fits) Take(operation, state_, true);
@@ -184,9 +201,9 @@ bool Search::NextCandidate(Choice* choice, size_t* operation) const {
   while (choice->unknown < unknowns_.size()) {
     const size_t u = choice->unknown++;
     if (call_event_[unknowns_[u]] > first_end) return false;
-    if (HasBit(unknown_bits_, u)) continue;
+    if (!IsOpen(u)) continue;
     // The earliest of several identical operations is tried first.
-    if (twin_[u] != u && !HasBit(unknown_bits_, twin_[u])) continue;
+    if (twin_[u] != u && IsOpen(twin_[u])) continue;
     *operation = unknowns_[u];
     return true;
   }

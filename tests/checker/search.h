@@ -52,6 +52,7 @@ class Search {
     uint64_t state_before;
     bool is_forced;  // Nothing else needs to be tried in its place.
     bool unseen_before;
+    Time latest_call_before;
   };
 
   // The next choice to try in one configuration: first the known operations of the list, from
@@ -73,6 +74,12 @@ class Search {
 
   void Take(size_t operation, uint64_t next_state, bool is_forced);
   void Untake();
+
+  // Whether unknowns_[u] may still get a place.
+  bool IsOpen(size_t u) const;
+
+  // Whether a place for this operation would be too late for an open one of unknown outcome.
+  bool ClosesUnknown(size_t operation) const;
 
   // Places all observations that fit, then returns the first choice.
   Choice Enter();
@@ -98,11 +105,12 @@ class Search {
   std::vector<uint32_t> end_event_;   // By operation; 0: unknown outcome.
   std::vector<size_t> bit_;       // For each operation: its number among the known or the unknown.
   std::vector<size_t> unknowns_;  // Operations of unknown outcome, by call.
-  std::vector<size_t> twin_;      // For each unknown: the previous identical one, or itself.
+  std::vector<size_t> twin_;      // For each unknown: an earlier identical one, or itself.
 
   uint64_t state_ = 0;
   // The last step was an operation of unknown outcome, and nothing has seen its effect yet.
   bool has_unseen_ = false;
+  Time latest_call_ = 0;  // Of the operations that have a place.
   size_t known_left_ = 0;
   std::vector<Taken> taken_;
   std::vector<uint64_t> known_bits_;

@@ -42,7 +42,8 @@ bool Happens(const Operation& operation, Value* state) {
 
 // Tries every order. `left` marks the operations that have no place yet. Operations that end after
 // `last` need no place.
-bool HasOrder(const History& history, std::vector<bool>& left, const Value& state, Time last) {
+bool HasOrder(const History& history, const std::vector<bool>& left, const Value& state,
+              Time last) {
   Time first_end = kNever;
   for (size_t i = 0; i < history.size(); ++i) {
     if (left[i] && history[i].end <= last) first_end = std::min(first_end, history[i].end);
@@ -51,17 +52,17 @@ bool HasOrder(const History& history, std::vector<bool>& left, const Value& stat
   for (size_t i = 0; i < history.size(); ++i) {
     Value next = state;
     if (!left[i] || history[i].call > first_end || !Happens(history[i], &next)) continue;
-    left[i] = false;
-    const bool found = HasOrder(history, left, next, last);
-    left[i] = true;
-    if (found) return true;
+    std::vector<bool> rest = left;
+    for (size_t j = 0; j < history.size(); ++j) {
+      if (j == i || history[j].reported < history[i].call) rest[j] = false;
+    }
+    if (HasOrder(history, rest, next, last)) return true;
   }
   return false;
 }
 
 bool HasOrder(const History& history, Time last = kNever - 1) {
-  std::vector<bool> left(history.size(), true);
-  return HasOrder(history, left, std::nullopt, last);
+  return HasOrder(history, std::vector<bool>(history.size(), true), std::nullopt, last);
 }
 
 std::string OneOf(Random& random, bool is_counter) {
@@ -75,7 +76,10 @@ History Scribble(Random& random, bool is_counter) {
   for (uint64_t i = 0; i < count; ++i) {
     Operation operation{.client = i, .call = random.Uniform(20), .key = "k"};
     operation.end = operation.call + random.Uniform(12);
-    if (random.OneIn(4)) operation.end = kNever;
+    if (random.OneIn(3)) {
+      if (!random.OneIn(3)) operation.reported = operation.end;
+      operation.end = kNever;
+    }
     operation.kind = static_cast<OperationKind>(random.Uniform(is_counter ? 5 : 4));
     operation.value = OneOf(random, is_counter);
     if (!random.OneIn(3)) operation.expected = OneOf(random, is_counter);

@@ -150,7 +150,11 @@ History Simulate(const Simulation& simulation, Random& random) {
     if (is_unknown) {
       // After an unknown outcome the client continues with a new client ID.
       client_id[c] = next_client++;
-      if (random.OneIn(4)) moment += random.Uniform(100'000);
+      if (random.OneIn(4)) {
+        moment += random.Uniform(100'000);
+      } else {
+        operation.reported = operation.end;
+      }
     }
     if (!is_unknown || random.OneIn(2)) moments.push_back({moment, history.size()});
     history.push_back(std::move(operation));

@@ -158,6 +158,7 @@ class CallChecker {
   void CheckConditions(const Call& call) {
     const Timestamp at = call.commit_ts;
     if (at < call.earliest_ts || at <= call.read_ts) Blame(call, "commit in the past");
+    if (at > call.latest_ts) Blame(call, "late commit");
     for (const auto& [key, version] : call.checks) {
       if (RowBefore(key, at).commit_ts != version) Blame(call, "skipped check", key);
     }

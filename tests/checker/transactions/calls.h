@@ -62,7 +62,7 @@ struct Change {
 struct Call {
   Outcome outcome = Outcome::kUnknown;
   Timestamp earliest_ts = 0;     // The highest timestamp in any answer before it began.
-  Timestamp latest_ts = kNever;  // No timestamp was higher when its outcome was known.
+  Timestamp latest_ts = kNever;  // No timestamp was higher when its outcome was reported.
   Timestamp read_ts = 0;
   Timestamp commit_ts = 0;
 

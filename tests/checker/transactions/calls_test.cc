@@ -40,6 +40,14 @@ TEST_CASE_METHOD(SmallLog, "an addition of unknown outcome applies at most once"
   CHECK(Finding() == "extra write");
 }
 
+TEST_CASE_METHOD(SmallLog, "a call that was reported as unknown can't commit later", "[calls]") {
+  Put("b", "1", 30).outcome = Outcome::kUnknown;
+  calls.back().latest_ts = 30;
+  CHECK(Finding() == "none");
+  calls.back().latest_ts = 29;
+  CHECK(Finding() == "late commit");
+}
+
 TEST_CASE_METHOD(SmallLog, "a check holds at the commit", "[calls]") {
   Put("b", "1", 30).checks = {{"a", 10}, {"c", 0}};
   CHECK(Finding() == "none");

@@ -51,8 +51,7 @@ class Collector {
       edges_.push_back({.from = from, .to = to, .dependency = Dependency::kTime});
     };
     for (uint32_t i = 0; i < times.ended.size(); ++i) {
-      const Outcome outcome = (*observations_.history)[times.ended[i]].outcome;
-      if (outcome == Outcome::kCommitted) add(times.ended[i], transactions + i);
+      if (versions_.HasCommitted(times.ended[i])) add(times.ended[i], transactions + i);
       if (!times.is_first[i]) add(transactions + i - 1, transactions + i);
     }
     for (uint32_t i = 0; i < transactions; ++i) {

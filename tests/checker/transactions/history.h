@@ -50,7 +50,7 @@ struct Operation {
 enum class Outcome : uint8_t {
   kCommitted,
   kAborted,  // It certainly had no effect.
-  kUnknown,  // It may have committed, or may still commit.
+  kUnknown,  // It has committed by its `end`, or never will.
 };
 
 std::string_view NameOf(Outcome outcome);
@@ -58,7 +58,7 @@ std::string_view NameOf(Outcome outcome);
 struct Transaction {
   uint64_t client = 0;  // A client has one transaction at a time.
   Time begin = 0;       // A time before the snapshot was taken.
-  Time end = kNever;    // A time after the client knew the outcome or stopped waiting.
+  Time end = kNever;    // A time after the outcome was reported; kNever: it wasn't.
   Outcome outcome = Outcome::kUnknown;
   Timestamp start_ts = 0;   // Timestamp of the snapshot that it reads.
   Timestamp commit_ts = 0;  // For a committed transaction that writes.

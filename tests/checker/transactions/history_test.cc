@@ -104,6 +104,8 @@ TEST_CASE("written and read again, a history is the same", "[transactions]") {
     History history = Simulate({.has_lists = has_lists, .one_unknown_in = 10}, random);
     History again;
     REQUIRE(ParseHistory(FormatHistory(history), again).ok());
+    std::stable_partition(history.begin(), history.end(),
+                          [](const Transaction& each) { return each.end != kNever; });
     REQUIRE(again == history);
   }
 }

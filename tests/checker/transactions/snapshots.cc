@@ -259,6 +259,22 @@ std::optional<Violation> CheckTimes(const History& history, Order order) {
   return std::nullopt;
 }
 
+// Returns, for each transaction, the first snapshot that began after its end, or kNever.
+std::vector<Timestamp> FindNextSnapshots(const History& history, Order order) {
+  const TimeOrder times = OrderByTime(history, order);
+  std::vector<Timestamp> next(history.size(), kNever);
+  for (uint32_t i = 0; i < history.size(); ++i) {
+    if (history[i].start_ts == 0 || times.before[i] == kNone) continue;
+    Timestamp& first = next[times.ended[times.before[i]]];
+    first = std::min(first, history[i].start_ts);
+  }
+  for (size_t i = times.ended.size(); i-- > 1;) {
+    Timestamp& first = next[times.ended[i - 1]];
+    if (!times.is_first[i]) first = std::min(first, next[times.ended[i]]);
+  }
+  return next;
+}
+
 // Checks that lists have their elements in the order of the commits.
 std::optional<Violation> CheckLists(const Observations& observations, const CommitOrder& commits) {
   for (uint32_t key = 0; key < observations.keys.size(); ++key) {
@@ -283,7 +299,12 @@ SnapshotResult CompareSnapshots(const Observations& observations, Order order,
                                 const std::function<bool()>& has_time) {
   std::optional<Violation> wrong_time = CheckTimes(*observations.history, order);
   Sightings sightings = FindSightings(observations);
+  const std::vector<Timestamp> next = FindNextSnapshots(*observations.history, order);
   while (true) {
+    // A transaction that was ever seen had committed when its unknown outcome was reported.
+    for (size_t i = 0; i < sightings.size(); ++i) {
+      if (sightings[i] != kNever) sightings[i] = std::min(sightings[i], next[i]);
+    }
     SnapshotResult result{.commits = OrderCommits(observations, sightings)};
     result.violation = std::move(wrong_time);
     if (!result.violation.has_value()) result.violation = std::move(result.commits.violation);

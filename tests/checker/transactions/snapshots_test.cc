@@ -123,6 +123,16 @@ TEST_CASE("a transaction of unknown outcome is there or not, for all", "[transac
   REQUIRE(Find(kSnapshot, {open, x(4, {"1"})}) == "wrong timestamp");
 }
 
+TEST_CASE("a transaction that was reported as unknown can't commit later", "[transactions]") {
+  const Transaction open = During(0, 10, At(5, 0, Unknown({Write("x", "1")})));
+  const Transaction absent = Reader(10, {Read("x")});
+  const Transaction found = During(30, 40, Reader(20, {Read("x", {"1"})}));
+  REQUIRE(Find(kSnapshot, {open, During(5, 20, absent), found}) == "none");
+  REQUIRE(Find(kSnapshot, {open, During(15, 20, absent)}) == "none");
+  REQUIRE(Find(kSnapshot, {open, During(15, 20, absent), found}) == "wrong snapshot");
+  REQUIRE(Find(kSnapshot, {During(0, kNever, open), During(15, 20, absent), found}) == "none");
+}
+
 TEST_CASE("a transaction of unknown outcome may have been overwritten unseen", "[transactions]") {
   // It must have committed between 5 and 20: after that, another transaction wrote y.
   const Transaction open = At(5, 0, Unknown({Write("x", "1"), Write("y", "1")}));

@@ -8,6 +8,8 @@
 namespace nokv::transactions {
 namespace {
 
+constexpr uint64_t kFirstKilledClient = 1'000'000;
+
 using Kind = Operation::Kind;
 
 bool IsWrite(const Operation& operation) {
@@ -156,7 +158,13 @@ class Simulator {
         simulation_.one_unknown_in == 0 || !random_.OneIn(simulation_.one_unknown_in);
     if (!is_known) {
       transaction.outcome = Outcome::kUnknown;
-      if (random_.OneIn(2)) late_.push_back(transaction);
+      if (random_.OneIn(2)) {  // Its client is killed, so it may commit at any time.
+        transaction.client = kFirstKilledClient + history_.size();
+        transaction.end = kNever;
+        late_.push_back(transaction);
+      } else if (random_.OneIn(2)) {
+        store_.Commit(transaction, simulation_.level, ++timestamp_);
+      }
       if (random_.OneIn(2) && !late_.empty()) CommitLate();
     } else if (!writes) {
       transaction.outcome = Outcome::kCommitted;

@@ -2,7 +2,7 @@
 nokv-check-history reads (tests/checker/README.md).
 
 If the gateway says that an operation was not done, it has certainly failed. After a lost connection
-or a timeout the outcome is unknown: it may have been done, or may still be.
+or a timeout it may have been done, or may still be. After -UNKNOWN it can't be done any more.
 """
 
 import os
@@ -49,6 +49,7 @@ class Client(threading.Thread):
         self.file = None
         self.connection = None
         self.written = 0
+        self.unanswered = [0] * PIPELINE_OPERATIONS_MAX  # For each place in a pipeline.
         self.outcomes = {"ok": 0, "fail": 0, "unknown": 0}
         self.strange = []  # Answers that must not happen.
         self.stopping = threading.Event()
@@ -127,7 +128,10 @@ class Client(threading.Thread):
         """Records the outcome of an operation. Returns whether the reply is a valid answer."""
         outcome = self.outcome(name, reply)
         self.outcomes[outcome.split()[0]] += 1
-        self.note(outcome, place)
+        if reply is NO_ANSWER:  # The call stays open, so the place gets a new client number.
+            self.unanswered[place] += 1
+        else:
+            self.note(outcome, place)
         return outcome.startswith("ok")
 
     def outcome(self, name, reply):
@@ -147,6 +151,7 @@ class Client(threading.Thread):
 
     def note(self, what, place):
         """The checker allows a client one operation at a time. So each place in a pipeline is a client."""
+        place += PIPELINE_OPERATIONS_MAX * self.unanswered[place]
         self.file.write(f"{time.monotonic_ns()} {self.number + CLIENTS_MAX * place} {what}\n")
 
     def connect(self):

@@ -138,10 +138,11 @@ class Client(threading.Thread):
         except GaveUp:
             outcome = "aborted"
         name, *commit_ts = outcome.split()
-        self.note(" ".join([name, str(time.monotonic_ns()), *commit_ts]))
         self.outcomes[name] += 1
-        if name == "unknown":  # It may still commit while the next one runs.
+        if name == "unknown":  # Without a deadline it may still commit, so it gets no end.
             self.number = next(self.numbers)
+        else:
+            self.note(" ".join([name, str(time.monotonic_ns()), *commit_ts]))
         return name == "committed"
 
     def read(self, keys):

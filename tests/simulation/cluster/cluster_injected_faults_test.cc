@@ -106,7 +106,9 @@ std::vector<FaultCase> OtherCases() {
                                .interval_max = kOften};
   static const Harm kSleep = {
       .kills = true, .partitions = true, .sleep = true, .interval_max = absl::Seconds(8)};
+  static const Harm kLate = {.late_writes = true, .interval_max = absl::Seconds(8)};
   return {
+      Of(store::Fault::kDeadlineIgnored, "a write lands after its unknown outcome", kLate),
       Of(store::Fault::kReadWithoutReadIndex, "a read is answered without read-index", kElections),
       Of(store::Fault::kEvaluateBeforeOwnTerm, "evaluation before an entry of the own term",
          kElections),

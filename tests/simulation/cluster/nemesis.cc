@@ -38,6 +38,7 @@ Harm DrawHarm(Random& random) {
           .stalls = random.OneIn(3),
           .clocks = random.OneIn(3),
           .deposals = random.OneIn(4),
+          .late_writes = random.OneIn(3),
           .interval_max = absl::Milliseconds(1000 + random.Uniform(9000))};
 }
 
@@ -69,14 +70,18 @@ Harm WithSplits(Harm harm, Random& random) {
 
 std::string Describe(const Harm& harm) {
   std::string text;
-  const std::array<std::pair<bool, const char*>, 21> kinds = {
-      {{harm.kills, "kills"},   {harm.power_cuts, "power cuts"}, {harm.within_changes, "within"},
-       {harm.pd, "driver"},     {harm.partitions, "partitions"}, {harm.streams, "streams"},
-       {harm.calls, "calls"},   {harm.pauses, "pauses"},         {harm.stalls, "stalls"},
-       {harm.clocks, "clocks"}, {harm.handovers, "handovers"},   {harm.commits, "commits"},
-       {harm.disks, "disks"},   {harm.stores, "stores"},         {harm.copies, "copies"},
-       {harm.orders, "orders"}, {harm.splits, "splits"},         {harm.moves, "moves"},
-       {harm.merges, "merges"}, {harm.sleep, "sleep"},           {harm.deposals, "deposals"}}};
+  const std::array<std::pair<bool, const char*>, 22> kinds = {
+      {{harm.kills, "kills"},           {harm.power_cuts, "power cuts"},
+       {harm.within_changes, "within"}, {harm.pd, "driver"},
+       {harm.partitions, "partitions"}, {harm.streams, "streams"},
+       {harm.calls, "calls"},           {harm.pauses, "pauses"},
+       {harm.stalls, "stalls"},         {harm.clocks, "clocks"},
+       {harm.handovers, "handovers"},   {harm.commits, "commits"},
+       {harm.disks, "disks"},           {harm.stores, "stores"},
+       {harm.copies, "copies"},         {harm.orders, "orders"},
+       {harm.splits, "splits"},         {harm.moves, "moves"},
+       {harm.merges, "merges"},         {harm.sleep, "sleep"},
+       {harm.deposals, "deposals"},     {harm.late_writes, "late writes"}}};
   for (const auto& [is_done, name] : kinds) {
     if (is_done) text += text.empty() ? name : std::string(", ") + name;
   }
@@ -87,9 +92,11 @@ void Nemesis::Begin() {
   if (harm_.streams) cluster_.world().network.set_options(DrawStreams(random()));
   if (harm_.calls) cluster_.world().calls.set_options(DrawCalls(random()));
   if (harm_.within_changes) cluster_.set_failing_starts_one_in(4);
-  if (harm_.commits) {
+  cluster_.world().has_steady_time = !(harm_.pd && harm_.clocks);
+  if (harm_.commits || harm_.late_writes) {
     cluster_.world().on_command = [this](HostId from, const std::string& address,
                                          const kv::v1::Command& command) {
+      HoldWrite(from, command);
       return HitCommit(from, address, command);
     };
   }
@@ -132,6 +139,7 @@ void Nemesis::Act() {
   if (harm_.handovers) actions.push_back(&Nemesis::HandOver);
   if (harm_.deposals) actions.push_back(&Nemesis::Depose);
   if (harm_.commits) actions.push_back(&Nemesis::AwaitCommit);
+  if (harm_.late_writes) actions.push_back(&Nemesis::AwaitWrite);
   if (harm_.disks) actions.push_back(&Nemesis::HarmDisk);
   if (harm_.young_copy) actions.push_back(&Nemesis::UseYoungCopy);
   if (harm_.stores) actions.push_back(&Nemesis::ChangeStores);
@@ -307,6 +315,18 @@ absl::Duration Nemesis::HitCommit(HostId from, const std::string& address,
     }
   }
   return absl::ZeroDuration();
+}
+
+// The cut keeps this command and its repeats in the network, often beyond the client's timeout.
+void Nemesis::HoldWrite(HostId from, const kv::v1::Command& command) {
+  const bool decides = command.has_commit() || command.prewrite().is_one_phase();
+  if (!decides || !std::exchange(awaits_write_, false)) return;
+  World& world = cluster_.world();
+  for (uint64_t store = 1; store <= cluster_.stores(); ++store) {
+    world.network.Cut(from, StoreHostId(store));
+  }
+  const absl::Duration duration = cluster_.options().workload.timeout + AnyWhile() / 4;
+  world.queue.After(kWorld, duration, [&world] { world.network.Heal(); });
 }
 
 void Nemesis::HitChange(StoreId one, StoreId other) {

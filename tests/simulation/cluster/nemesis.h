@@ -21,22 +21,23 @@ struct Harm {
   // The network is cut between two hosts or around a store, in one or both directions. These cuts
   // also hit PD and clients.
   bool partitions = false;
-  bool streams = false;    // Between stores: late frames, broken and half-open streams.
-  bool calls = false;      // Late and lost commands and replies.
-  bool pauses = false;     // Processes or whole machines pause, some for several elections.
-  bool stalls = false;     // Disks stall.
-  bool clocks = false;     // Clocks jump, and those of stores change their rates.
-  bool handovers = false;  // Stores transfer their leaderships and restart.
-  bool commits = false;    // Clients and stores are hit between a prewrite and the commit.
-  bool disks = false;      // Disks are lost, replaced by old copies, or started twice.
-  bool stores = false;     // Stores are added and removed.
-  bool copies = false;     // Stores and PD are hit while a region is copied.
-  bool orders = false;     // The same while PD splits, merges or changes peers.
-  bool splits = false;     // Regions split (reshaper.h).
-  bool moves = false;      // Replicas move to other stores. Needs more than three of them.
-  bool merges = false;     // Borders are released, and PD merges the regions beside them.
-  bool sleep = false;      // All clients pause again and again, so that regions fall asleep.
-  bool deposals = false;   // Leaders are replaced at once, and learn of it late.
+  bool streams = false;      // Between stores: late frames, broken and half-open streams.
+  bool calls = false;        // Late and lost commands and replies.
+  bool pauses = false;       // Processes or whole machines pause, some for several elections.
+  bool stalls = false;       // Disks stall.
+  bool clocks = false;       // Clocks jump, and those of stores change their rates.
+  bool handovers = false;    // Stores transfer their leaderships and restart.
+  bool commits = false;      // Clients and stores are hit between a prewrite and the commit.
+  bool disks = false;        // Disks are lost, replaced by old copies, or started twice.
+  bool stores = false;       // Stores are added and removed.
+  bool copies = false;       // Stores and PD are hit while a region is copied.
+  bool orders = false;       // The same while PD splits, merges or changes peers.
+  bool splits = false;       // Regions split (reshaper.h).
+  bool moves = false;        // Replicas move to other stores. Needs more than three of them.
+  bool merges = false;       // Borders are released, and PD merges the regions beside them.
+  bool sleep = false;        // All clients pause again and again, so that regions fall asleep.
+  bool deposals = false;     // Leaders are replaced at once, and learn of it late.
+  bool late_writes = false;  // Writes arrive after their client has given up.
   // See supervisor.h. Not together with other faults that take disks or stores away.
   bool emptied_disks = false;
   bool young_copy = false;                         // See Administrator::UseYoungCopy().
@@ -115,6 +116,11 @@ class Nemesis {
   // Gets each command that a client sends. Returns how long the client must hold it back.
   absl::Duration HitCommit(HostId from, const std::string& address, const kv::v1::Command& command);
 
+  // Makes one of the next commands that decide a write arrive late.
+  void AwaitWrite() { awaits_write_ = true; }
+
+  void HoldWrite(HostId from, const kv::v1::Command& command);
+
   // Often the store of a leader, where a fault has the most effects.
   uint64_t AnyStore();
 
@@ -136,6 +142,7 @@ class Nemesis {
   const Harm harm_;
   bool is_over_ = false;
   bool awaits_commit_ = false;  // A fault will hit the next prewrite or commit.
+  bool awaits_write_ = false;
   bool awaits_change_ = false;  // A fault will hit the next copy or change of a region.
   uint64_t acts_ = 0;
 };

@@ -31,6 +31,12 @@ class Recorder {
   // The outcome is unknown.
   void Forget(Id id) { Settle(id, State::kUnknown); }
 
+  // Like Forget(), but the operation can't happen from now on.
+  void ReportUnknown(Id id) {
+    At(id).reported = queue_.now_nanos();
+    Forget(id);
+  }
+
   // The operation certainly had no effect, and returned nothing.
   void Drop(Id id) { Settle(id, State::kDropped); }
 

@@ -256,7 +256,7 @@ void Worker::Fail(Recorder::Id id, const absl::Status& status) {
   if (!IsUndetermined(status) || operation.kind == OperationKind::kGet) {
     return recorder_.Drop(id);
   }
-  recorder_.Forget(id);
+  world_.has_steady_time ? recorder_.ReportUnknown(id) : recorder_.Forget(id);
   ++name_;
 }
 

@@ -47,6 +47,8 @@ struct World {
   Services services;
   Oracle oracle;
   bool has_idle_phases = false;
+  // PD's time keeps running. So an unknown outcome is final, even if its client can't reach PD.
+  bool has_steady_time = true;
   absl::Duration disk_delay_max = absl::Milliseconds(2);  // Per disk task, unless the disk stalls.
 
   // How long a store stands still when it reads a table block on its main thread. Reads of

@@ -126,6 +126,16 @@ void ServiceUser::Send(txn::Operation<Request, Response>* operation, const Reque
   });
 }
 
+// A client package reports an unknown outcome when PD's time has passed the deadline.
+uint64_t ServiceUser::DrawDeadline() {
+  if (random().OneIn(2)) return 0;
+  const uint64_t deadline_ms = mvcc::Timestamp(hosts_.world().oracle.last_timestamp()).millis() +
+                               random().Uniform(random().OneIn(4) ? 20 : 3000);
+  call_.latest_ts = mvcc::Timestamp::FromParts(deadline_ms, mvcc::Timestamp::kCounterMax).bits();
+  features_.insert("deadline");
+  return deadline_ms;
+}
+
 void ServiceUser::TakeCommit(uint64_t commit_ts) {
   if (call_.outcome != Outcome::kUnknown && call_.commit_ts != commit_ts) {
     hosts_.world().oracle.Violate(
@@ -194,6 +204,7 @@ void ServiceUser::Write(uint64_t id) {
     features_.insert((change.ttl_ms == 0 ? "put" : "expiring put") + suffix);
   }
   call_.changes = {change};
+  request.set_deadline_ms(DrawDeadline());
   Send(txn::Write, request, id == 0 ? 0 : kRepeatsMax);
 }
 
@@ -315,6 +326,7 @@ void ServiceUser::Commit() {
       is_key ? reads.add_keys(read.span.start) : SetRange(read.span, *reads.add_ranges());
     }
   }
+  request.set_deadline_ms(DrawDeadline());
   Send(txn::Commit, request, request.new_snapshot() ? 0 : kRepeatsMax);
 }
 

@@ -55,6 +55,7 @@ class ServiceUser final : public User {
   // Makes a call that writes. With `repeats`, sends it again if its answer is unclear or dropped.
   template <typename Request, typename Response>
   void Send(txn::Operation<Request, Response>* operation, const Request& request, int repeats);
+  uint64_t DrawDeadline();
   void TakeCommit(uint64_t commit_ts);
   void TakeFailure(const absl::Status& failure);
 

@@ -1,6 +1,7 @@
 // Proves that the simulation of transactions detects faults: injects each fault in turn, and some
 // seed must report a violation.
 #include "percolator/mvcc/injected_fault.h"
+#include "raftstore/store/runtime/injected_fault.h"
 #include "tests/simulation/transactions/service_simulation.h"
 #include "tests/simulation/transactions/transaction_simulation.h"
 #include "tests/support/child.h"
@@ -105,6 +106,17 @@ TEST_CASE("every injected fault of transactions is found", "[simulation][transac
     INFO(injected.name);
     CHECK(tests::IsFoundInChild(injected.name, [&injected] { return Hunt(injected); }));
   }
+}
+
+TEST_CASE("a commit that lands after its unknown outcome is found",
+          "[simulation][transactions][faults]") {
+  const Harm harm = {.late_writes = true, .interval_max = absl::Seconds(2)};
+  const Case late{Fault::kNone, "a commit after its deadline", WorkloadKind::kBank, harm};
+  REQUIRE(ViolationOf(1, late).empty());
+  CHECK(tests::IsFoundInChild(late.name, [&late] {
+    store::injected_fault = store::Fault::kDeadlineIgnored;
+    return Hunt(late);
+  }));
 }
 
 TEST_CASE("the same transactions without an injected fault are isolated",

@@ -52,6 +52,7 @@ void TransactionUser::ReadAll() {
 
 void TransactionUser::Run() {
   is_busy_ = true;
+  is_unknown_final_ = world_.has_steady_time;
   next_reading_ = 0;
   found_.clear();
   id_ = recorder_.Begin(number_, world_.queue);
@@ -151,6 +152,7 @@ void TransactionUser::Commit() {
 
 // Drops the answer of the first call, which sometimes ends while its commands are on their way.
 void TransactionUser::CommitTwice(const client::CommitRequest& request) {
+  is_unknown_final_ = false;  // The first call may go on after the answer of the second.
   client::CommitRequest first = request;
   if (random().OneIn(3)) first.timeout = absl::Milliseconds(1 + random().Uniform(8));
   if (random().OneIn(2)) first.finish_timeout = absl::Seconds(1);
@@ -248,7 +250,7 @@ void TransactionUser::End(Outcome outcome) {
 }
 
 void TransactionUser::Close(Outcome outcome) {
-  recorder_.End(id_, outcome, world_.queue);
+  if (outcome != Outcome::kUnknown || is_unknown_final_) recorder_.End(id_, outcome, world_.queue);
   if (std::exchange(is_kept_, false)) client_.DropSnapshot(start_);
 }
 

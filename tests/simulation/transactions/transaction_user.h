@@ -116,7 +116,8 @@ class TransactionUser final : public User {
   Plan plan_;
   TransactionRecorder::Id id_ = 0;
   mvcc::Timestamp start_ = {};
-  bool is_kept_ = false;  // Garbage collection must keep the snapshot.
+  bool is_unknown_final_ = false;  // It can't commit after an unknown outcome was reported.
+  bool is_kept_ = false;           // Garbage collection must keep the snapshot.
   size_t next_reading_ = 0;
   Found found_;
   absl::Duration lag_at_begin_;  // Of the transaction.
