@@ -54,12 +54,13 @@ for from in ${NOKV_UPGRADE_FROM:-$old_commit $later_commit $last_commit $release
       build "$from" --target nokv nokv-config nokv-redis
       tests/integration/run cluster_upgrade_test "$programs" "$old" 4 "$@"
       tests/integration/run gateway_upgrade_test "$programs" "$old" BesideFormat4 EmbeddedFormat4
-      tests/integration/run backup_upgrade_test "$programs" "$old"
+      tests/integration/run backup_upgrade_test "$programs" "$old" OldBackups
       tests/integration/run service_upgrade_test "$programs" "$old" "$root/build/$from/proto/txn.proto"
       ;;
     "$release_commit")
       build "$from" --target nokv nokv-config nokv-redis
       tests/integration/run cluster_upgrade_test "$programs" "$old" 5 "$@"
+      tests/integration/run backup_upgrade_test "$programs" "$old" OldFollower
       ;;
     *)
       echo "upgrade.sh: NOKV_UPGRADE_FROM must be $old_commit, $later_commit, $last_commit or $release_commit" >&2

@@ -106,6 +106,9 @@ backup:
   deadlineSeconds: 72000
   env: []
   keep: 7
+  # Also keeps what restores this much of the past, such as 30d. For a daily schedule, the default is the
+  # days that `keep` covers.
+  keepFor: ""
   rate: ""  # Limits the bytes per second, for example 50MiB.
   # Pauses the backups, and runs a pod with the backups in which you can list and restore them.
   toolbox: false

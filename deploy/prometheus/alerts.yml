@@ -369,7 +369,7 @@ groups:
           severity: page
         annotations:
           summary: The continuous backup lags by {{ $value | humanizeDuration }}
-          description: Start `nokv backup follow`, or read its log. If it has ended for good, run it with --forget.
+          description: Start `nokv backup follow`, or read its log. `nokv status` names each follower that lags.
 
       # A cache needs no backup, so a label says where one is expected. The Helm chart sets it.
       - alert: NokvBackupMissing

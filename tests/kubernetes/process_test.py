@@ -190,7 +190,7 @@ class ProcessTest(unittest.TestCase):
         for number in (1, 2, 3):
             self.assertIn(f"backup {number} in", self.cluster.run_job({**job, "backoffLimit": 0}))
         verified = self.toolbox().exec("nokv", "backup", "verify", "--backups=/backups/nokv")
-        self.assertIn("2 backups checked", verified.stdout)
+        self.assertIn("3 backups checked", verified.stdout)
 
     def follow(self):
         self.step("run the follower")

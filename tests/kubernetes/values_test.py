@@ -21,6 +21,7 @@ MISTAKES = [
     ("spread.nodes=yes", "preferred"),
     ("tls.mode=off", "require"),
     ("backup.keep=0", "keep"),
+    ("backup.keepFor=week", "keepFor"),
     ("backup.schedule=daily", "schedule"),
     ("backup.rate=fast", "rate"),
     ("backup.toolbox=true", "set backup.claim"),
@@ -140,6 +141,13 @@ class ValuesTest(unittest.TestCase):
     def test_each_job_has_a_deadline(self):
         jobs = [spec for kind, _, spec in workloads(render(*VARIANTS["everything"])) if "Job" in kind]
         self.assertEqual(sorted(job["activeDeadlineSeconds"] for job in jobs), [3600, 72000, 86400])
+
+    def test_jobs_by_hand_push_out_no_nightly_backup(self):
+        for value, expected in [("keep=7", ["--keep-for=143h"]), ("keepFor=30d", ["--keep-for=30d"]),
+                                ("keep=1", []), ("schedule=@hourly", [])]:
+            job = render(f"--set=backup.claim=backups,backup.{value}")["CronJob", "nokv-backup"]["spec"]["jobTemplate"]
+            container, = job["spec"]["template"]["spec"]["containers"]
+            self.assertEqual([flag for flag in container["args"] if "--keep-for" in flag], expected)
 
     def test_prometheus_learns_whether_backups_are_scheduled(self):
         for claim in ("", "backups"):

@@ -64,6 +64,12 @@ containers:
 {{- with .Values.backup }}
 - --backups={{ .bucket | default (print "/backups/" (.folder | default "nokv")) }}
 - --keep={{ int .keep }}
+{{- if .keepFor }}
+- --keep-for={{ .keepFor }}
+{{- else if and (not .follow) (gt (int .keep) 1) (regexMatch `^(@daily|@midnight|\d+ +\d+( +\*){3})$` .schedule) }}
+{{- /* Jobs that somebody starts by hand must not push out nightly backups. A job may be an hour late. */}}
+- --keep-for={{ sub (mul (sub (int .keep) 1) 24) 1 }}h
+{{- end }}
 {{- with .rate }}
 - --rate={{ . }}
 {{- end }}

@@ -148,6 +148,19 @@ class Backups(unittest.TestCase):
             self.assertEqual(self.ids(), [4])
             self.backup("verify")
 
+    def test_keep_for_keeps_the_backup_before_its_time(self):
+        for source in self.sources.values():
+            self.clear()
+            for _ in range(3):
+                self.assertEqual(self.json("create", *source, "--keep", "1", "--keep-for", "7d")["deleted"], [])
+            self.assertEqual(self.json("create", *source, "--keep-for", "1ms")["deleted"], [1, 2])
+
+    def test_the_latest_of_two_clusters_needs_an_id(self):
+        self.backup("create", *self.sources["cluster"])
+        self.backup("create", "--pd-addr", self.empty.pd_address)
+        self.refused(["restore", "--at", "latest", "--to", self.target], "2 clusters", "1 for cluster", "2 for cluster")
+        self.assertEqual(self.json("restore", "1", "--at", "latest", "--to", self.target)["id"], 1)
+
     def test_keep_says_that_an_unreadable_backup_prevents_freeing_space(self):
         for kind, name in [("cluster", "000001.cluster"), ("embedded", "000001.backup")]:
             self.clear()
@@ -253,6 +266,8 @@ class Backups(unittest.TestCase):
                                 (["restore", "1", "--to", self.target, *cluster], "--pd-addr"),
                                 (["create", *embedded, "--keep", "0"], "at least 1"),
                                 (["create", *embedded, "--keep", "-1"], "--keep"),
+                                (["create", *embedded, "--keep-for", "7"], "with a unit"),
+                                (["create", *embedded, "--keep-for", "0d"], "above 0"),
                                 (["create", *embedded, "--rate", "fast"], "--rate")]:
             self.refused(arguments, word, code=USAGE)
         self.refused(["list"], "no such directory", "check the path")

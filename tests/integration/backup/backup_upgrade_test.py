@@ -1,6 +1,6 @@
 """Old and new programs take turns at one directory of backups.
 
-usage: run backup_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS
+usage: run backup_upgrade_test FOLDER_OF_NEW_PROGRAMS FOLDER_OF_OLD_PROGRAMS [unittest arguments]
 """
 
 import json
@@ -46,6 +46,25 @@ class OldBackups(cluster_case.BaseCase):
 
     def test_of_an_embedded_database(self):
         self.take_turns(self.gateway(OLD, "db").port, "--workdir", f"{self.root}/db")
+
+
+class OldFollower(cluster_case.BaseCase):
+    def holds(self):
+        self.cluster.ask("INCR", "tick")
+        return [each["follower"] for each in self.cluster.shown("status")["continuous_backups"]]
+
+    def test_a_new_follower_continues_its_changes_and_replaces_its_hold(self):
+        root = self.enter(redis_server.scratch())
+        self.cluster = self.enter(processes.Cluster(cluster_case.PROGRAMS, f"{root}/cluster", 1)).start()
+        place = ["--backups", f"{root}/backups"]
+        for name, programs in (("old", OLD), ("new", cluster_case.PROGRAMS)):
+            follower = self.cluster.daemon(name, ["nokv", "backup", "follow", *place, *self.cluster.pd_flags])
+            follower.command[0] = f"{programs}/nokv"
+            self.cluster.add(follower)
+            self.wait_for("its hold is the only one", lambda: list(map(bool, self.holds())) == [name == "new"])
+            self.assertEqual(follower.stop(), 0)
+        listed = json.loads(subprocess.check_output([f"{OLD}/nokv", "backup", "list", *place, "--json"]))
+        self.assertEqual((len(listed["backups"]), len(listed["restorable"])), (1, 1))
 
 
 if __name__ == "__main__":

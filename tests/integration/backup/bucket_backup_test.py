@@ -215,7 +215,7 @@ class Faults(Commands):
         self.bucket = self.enter(buckets.FakeS3(self.enter(redis_server.scratch())))
 
     def test_each_request_fails_once(self):
-        for fault, source in zip(["503", "cut", "lost", "lost"], itertools.cycle(SOURCES.values())):
+        for fault, source in zip(["503", "cut", "lost", "lost", "200"], itertools.cycle(SOURCES.values())):
             attempts = {}
             self.choose_new_place()
             self.bucket.fault = lambda request: next(attempts.setdefault(str(request), itertools.cycle([fault, None])))
@@ -290,16 +290,17 @@ class Faults(Commands):
         self.bucket.fault = lambda request: None
         self.check_restore(self.backup("create", *SOURCES["cluster"])["id"])
 
-    def test_a_later_backup_downloads_no_data(self):
+    def test_a_later_backup_uploads_only_the_damaged_part(self):
         self.bucket.page_size = 1
         for source in SOURCES.values():
             self.choose_new_place()
-            first, requests = self.backup("create", *source), []
+            self.backup("create", *source)
+            name, requests = max(self.parts(), key=lambda part: self.bucket.objects[part].size), []
+            self.bucket.put(name, self.bucket.get(name)[:-1])
             self.bucket.fault = requests.append
             self.backup("create", *source)
-            moved = sum(self.bucket.objects[request.name].size for request in requests
-                        if request.name in self.bucket.objects)
-            self.assertLess(moved, first["size_bytes"] / 10)
+            self.assertEqual([request.name for request in requests if request.size > 10_000], [name])
+            self.assertEqual(self.backup("verify")["backups_checked"], 2)
 
     def test_a_wrong_region(self):
         self.all_refuse(f"set AWS_REGION to {buckets.REGION}", AWS_REGION="far-away-1")

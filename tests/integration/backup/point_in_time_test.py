@@ -307,7 +307,7 @@ class CommandTest(Case):
         self.assertTrue(500 < len(rest) < 1000)
         self.check_restore(at, rest, "--skip-damaged")
 
-    def test_the_follower_finds_a_damaged_segment(self):
+    def test_the_follower_finds_a_damaged_segment_or_part(self):
         self.start()
         follower = self.follow()
         self.catch_up()
@@ -315,13 +315,46 @@ class CommandTest(Case):
         self.catch_up()
         self.catch_up()
         self.assertEqual(follower.stop(), 0)
-        segment = max(self.backups.glob("changes/*/*"), key=lambda path: path.stat().st_size)
-        flip_a_bit(segment)
-        follower = self.follow(name="restarted")
-        self.wait_for("a second full backup", (self.backups / "000002.cluster").exists)
-        self.assertIn(f"{segment}: was changed", follower.end_of_log(100))
-        at = self.catch_up()
+        for number, folder in ((2, "changes"), (3, "parts")):
+            damaged = max(self.backups.glob(f"{folder}/*/*"), key=lambda path: path.stat().st_size)
+            flip_a_bit(damaged)
+            follower = self.follow(name=f"follower-{number}")
+            self.wait_for("another full backup", (self.backups / f"00000{number}.cluster").exists)
+            self.assertIn(f"{damaged}: was changed", follower.end_of_log(100))
+            at = self.catch_up()
+            self.assertEqual(follower.stop(), 0)
         self.check_restore(at, self.reader.rows(at))
+
+    def followers(self):
+        self.cluster.ask("INCR", "tick")
+        return {each["follower"]: each["timestamp"] for each in self.cluster.shown("status")["continuous_backups"]}
+
+    def test_each_of_two_buckets_with_one_name_has_its_hold(self):
+        near, far = (self.enter(buckets.FakeS3(str(self.scratch / name))) for name in ("near", "far"))
+        self.use_bucket(near)
+        self.start()
+        stopped = self.follow(name="near")
+        self.catch_up()
+        self.assertEqual(stopped.stop(), 0)
+        (near_id, near_ts), = self.followers().items()
+        self.variables = {"AWS_ENDPOINT_URL": far.env["AWS_ENDPOINT_URL"]}
+        known = {near_id}
+        for name in ("far", "restarted"):  # The second run replaces the hold of the first.
+            follower = self.follow(name=name)
+            self.wait_for("a new hold", lambda: len(ids := self.followers()) == 2 and set(ids) - known)
+            self.assertEqual(follower.stop(), 0)
+            known |= set(self.followers())
+        self.assertEqual((self.followers()[near_id], self.stored()), (near_ts, near_ts))
+        lag = f'nokv_pd_continuous_backup_lag_seconds{{place="{self.place[1]}",follower="{near_id}"}}'
+        self.assertGreater(self.cluster.metric(self.cluster.metrics_of_pd, lag), 0)
+
+        forget = ["follow", "--forget", *self.cluster.pd_flags]
+        for _ in range(2):
+            self.succeeds(*forget)
+            self.assertEqual(list(self.followers()), [near_id])
+        self.refuses("expects no follower", *forget, "--follower", "00000000")
+        self.succeeds(*forget, "--follower", near_id)
+        self.assertEqual(self.followers(), {})
 
     def test_a_failing_bucket_a_second_follower_and_retention(self):
         bucket = self.enter(buckets.FakeS3(str(self.scratch / "bucket")))
@@ -337,6 +370,7 @@ class CommandTest(Case):
         while faults:
             self.catch_up()
 
+        before = self.catch_up()
         bucket.fault = lambda _: "503"
         outage = self.reader.now()
         self.wait_for("GC passes the hold", lambda: self.cluster.ask("INCR", "tick") and
@@ -350,9 +384,13 @@ class CommandTest(Case):
         at = self.catch_up()
         self.assertEqual(follower.stop(), 0)
         self.assertIn("can't be restored", follower.end_of_log(100))
+        self.succeeds("restore", "--to", "before", "--at", before)  # The unplanned backup has replaced none.
+        self.assertEqual(self.succeeds("create", *self.cluster.pd_flags, "--keep", 2)["deleted"], [])
+        self.check_restore(at, self.reader.rows(at))
+        self.succeeds("delete", self.succeeds("list")["backups"][0]["id"])
         self.assertFalse([name for name in bucket.names("cluster") if name.endswith("00000000/0001")])
         self.refuses("outside the stored times", "restore", "--to", "new", "--at", outage)
-        self.check_restore(at, self.reader.rows(at))
+        self.succeeds("restore", "--to", "after", "--at", at)
         self.succeeds("follow", "--forget", *self.cluster.pd_flags)
         self.assertIsNone(self.cluster.shown("status")["continuous_backup"])
 

@@ -97,8 +97,8 @@ class Directories(Case):
             self.refused(["nokv-redis", "--workdir", path, "--addr",
                           f"127.0.0.1:{free_port()}"], path, owner, "--workdir")
             self.assertEqual(checksums(path), before)
-            backup = self.run_program("nokv", "backup", "create", "--workdir", path, "--backups", f"{path}-backups")
-            self.assertIn("only one part of a cluster", backup.stderr)
+            self.refused(["nokv", "backup", "create", "--workdir", path, "--backups", f"{path}-backups"],
+                         path, "only one part of a cluster", "--pd-addr")
         self.cluster.start()
         self.check_written()
 

@@ -159,6 +159,7 @@ class FakeS3(Bucket):
     """`fault` is called before each request of `nokv`, and may block. It returns None or one of these:
 
     "503", "403"  refuses the request
+    "200"         refuses it with status 200
     "stall"       ignores it, and keeps the connection open
     "cut"         executes it, and sends half of the reply
     "lost"        executes it, and closes the connection
@@ -274,7 +275,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.rfile.read()
             return
         status, reply = (
-            {"503": error(503, "SlowDown"), "403": error(403, "AccessDenied")}.get(fault or "")
+            {"503": error(503, "SlowDown"), "403": error(403, "AccessDenied"),
+             "200": error(200, "InternalError")}.get(fault or "")
             or self.refusal(bucket_name, body)
             or bucket.execute(request, body, self.headers["if-none-match"] == "*" and fault != "overwrite"))
         if fault != "lost":
