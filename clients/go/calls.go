@@ -73,7 +73,7 @@ func (db *DB) call(ctx context.Context, key string, call *pb.Call) (*pb.Reply, e
 func (db *DB) write(ctx context.Context, key string, change *pb.WriteRequest) (int64, error) {
 	ctx, cancel := db.limit(ctx)
 	defer cancel()
-	key = db.prefix + key
+	key = keyBehind(db.prefix, key)
 	for tries := newAttempts(ctx); ; tries.pause() {
 		id, err := db.writeID(ctx)
 		if err != nil {

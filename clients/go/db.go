@@ -61,6 +61,9 @@ func Connect(ctx context.Context, addresses string, config Config) (*DB, error) 
 	if config.User+config.Password != "" && (config.User == "" || config.TLS == nil) {
 		return nil, newError(ErrInvalidArgument, "a password needs a user and TLS; set Config.TLS")
 	}
+	if config.Timeout != 0 && config.Timeout < time.Millisecond { // A bare 30 compiles, as 30 ns.
+		return nil, newError(ErrInvalidArgument, "Config.Timeout must be at least 1 ms, not %v", config.Timeout)
+	}
 	c.ctx, c.close = context.WithCancel(context.Background())
 	db := &DB{cluster: c, timeout: 5 * time.Second}
 	ctx, cancel := db.limit(ctx)
@@ -108,9 +111,10 @@ func (db *DB) Close() error {
 	return nil
 }
 
-// WithPrefix returns a view that adds prefix to all keys, and removes it from results.
+// WithPrefix returns a view that adds prefix to all keys, and removes it from results. The prefix
+// can be the result of Pack.
 func (db *DB) WithPrefix(prefix string) *DB {
-	return &DB{cluster: db.cluster, prefix: db.prefix + prefix, timeout: db.timeout}
+	return &DB{cluster: db.cluster, prefix: keyBehind(db.prefix, prefix), timeout: db.timeout}
 }
 
 // Get returns the value, or nil if the key is absent.
@@ -121,8 +125,8 @@ func (db *DB) Get(ctx context.Context, key string) ([]byte, error) {
 
 // GetEntry returns the value with its version and expiry.
 func (db *DB) GetEntry(ctx context.Context, key string) (Entry, error) {
-	request := &pb.GetRequest{Key: []byte(db.prefix + key)}
-	reply, err := db.call(ctx, db.prefix+key, &pb.Call{Request: &pb.Call_Get{Get: request}})
+	request := &pb.GetRequest{Key: []byte(keyBehind(db.prefix, key))}
+	reply, err := db.call(ctx, string(request.Key), &pb.Call{Request: &pb.Call_Get{Get: request}})
 	if found := reply.GetGet().GetFound(); found != nil {
 		return db.entry(found), nil
 	}
@@ -163,6 +167,11 @@ func (db *DB) Add(ctx context.Context, key string, delta int64) (int64, error) {
 // CompareAndSet sets the key, or deletes it for nil, if it has this version. An absent key has 0.
 func (db *DB) CompareAndSet(ctx context.Context, key string, version uint64, value []byte,
 	ttl ...TTL) (isSet bool, err error) {
+	if _, err := ttlMillis(ttl); err != nil {
+		return false, err
+	} else if len(ttl) > 0 && value == nil {
+		return false, newError(ErrInvalidArgument, "nil deletes the key, so it can't have a time to live")
+	}
 	err = db.Run(ctx, func(tx *Tx) error {
 		entry, err := tx.GetEntry(key)
 		if isSet = entry.Version == version; isSet && value == nil {
@@ -218,8 +227,9 @@ func (db *DB) SnapshotAt(version uint64) (*Snapshot, error) {
 }
 
 func checkVersion(version uint64) error {
-	if version == 0 {
-		return newError(ErrInvalidArgument, "a version must be above 0")
+	if version < uint64(dateBound.Milliseconds())<<counterBits {
+		return newError(ErrInvalidArgument,
+			"%d is not the version of a snapshot, an entry or a commit; see VersionAt", version)
 	}
 	return nil
 }

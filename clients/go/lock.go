@@ -3,6 +3,7 @@ package nokv
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 )
 
@@ -10,25 +11,42 @@ import (
 // other key is the fencing token, so renewals don't disturb guarded transactions.
 const leaseKey, tokenKey = "/lease", "/token"
 
+const (
+	lockTTLMin = 500 * time.Millisecond
+	// Parts of the ttl. The rest covers late timers and clock drift.
+	renewedAt, lostAt = 0.25, 0.9
+	lateAnswersMax    = 3
+)
+
 // Lock is a lock for one holder at a time. It is renewed in the background.
 type Lock struct {
-	db    *DB // Its prefix is the name.
-	token uint64
-	held  context.Context
-	stop  context.CancelFunc
+	db          *DB // Its prefix is the name.
+	ttl         TTL
+	token       uint64
+	requestedAt atomic.Pointer[time.Time] // Of the newest lease that the stores have confirmed.
+	held        context.Context
+	stop        context.CancelFunc
 }
 
 // Lock waits for a lock until the context ends. Others can take it ttl after this process stops,
 // by default 15 s.
 func (db *DB) Lock(ctx context.Context, name string, ttl ...TTL) (*Lock, error) {
-	if len(ttl) == 0 {
-		ttl = []TTL{TTL(15 * time.Second)}
+	l := &Lock{db: db.WithPrefix(name), ttl: TTL(15 * time.Second)}
+	if len(ttl) > 0 {
+		l.ttl = ttl[0]
 	}
-	for l := (&Lock{db: db.WithPrefix(name)}); ; {
+	if _, err := ttlMillis(ttl); err != nil {
+		return nil, err
+	} else if l.ttl < TTL(lockTTLMin) {
+		return nil, newError(ErrInvalidArgument, "a lock needs a time to live of 500 ms or more")
+	}
+	for lateAnswers := 0; lateAnswers < lateAnswersMax; {
 		var lease Entry
 		version, err := l.db.run(ctx, func(tx *Tx) (err error) {
+			now := time.Now()
 			if lease, err = tx.GetEntry(leaseKey); lease.Value == nil {
-				tx.Put(leaseKey, nil, ttl...)
+				l.requestedAt.Store(&now)
+				tx.Put(leaseKey, nil, l.ttl)
 				tx.Put(tokenKey, nil)
 			}
 			return err
@@ -36,23 +54,34 @@ func (db *DB) Lock(ctx context.Context, name string, ttl ...TTL) (*Lock, error) 
 		if err != nil {
 			return nil, err
 		}
-		if lease.Value == nil {
+		if lease.Value != nil {
+			if err := l.awaitEnd(ctx, lease, version); err != nil {
+				return nil, err
+			}
+		} else if l.left(lostAt) > 0 {
 			l.token = version
 			l.held, l.stop = context.WithCancel(db.cluster.ctx)
-			go l.keep(time.Duration(ttl[0]))
+			go l.keep()
+			go l.expire()
 			return l, nil
-		}
-		if err := l.awaitEnd(ctx, lease, version); err != nil {
-			return nil, err
+		} else {
+			lateAnswers++
 		}
 	}
+	return nil, newError(ErrUnavailable,
+		"the lock %q expires before the answer comes; raise its ttl", l.db.prefix)
 }
 
 // Token returns the fencing token. It grows with each new holder.
 func (l *Lock) Token() uint64 { return l.token }
 
-// Done is closed once the lock may be lost. Only Check and Token are safe against pauses.
-func (l *Lock) Done() <-chan struct{} { return l.held.Done() }
+// Done is closed before another client can get the lock.
+func (l *Lock) Done() <-chan struct{} {
+	if l.left(lostAt) <= 0 { // After a pause, the caller may run before the timer.
+		l.stop()
+	}
+	return l.held.Done()
+}
 
 // Check lets tx commit only if no other client has taken the lock. It returns ErrLockLost.
 func (l *Lock) Check(tx *Tx) error {
@@ -97,14 +126,37 @@ func (l *Lock) awaitEnd(ctx context.Context, lease Entry, after uint64) error {
 	return nil
 }
 
-func (l *Lock) keep(ttl time.Duration) {
+// left returns the time until this part of the lease is over.
+func (l *Lock) left(part float64) time.Duration {
+	since := l.requestedAt.Load()
+	age := time.Since(*since)
+	// The monotonic clock misses a machine's suspension.
+	if wall := time.Since(since.Round(0)); wall > age {
+		age = wall
+	}
+	return time.Duration(float64(l.ttl)*part) - age
+}
+
+// expire closes Done in time, also while a renewal hangs.
+func (l *Lock) expire() {
 	defer l.stop()
-	for err := error(nil); err == nil && sleep(l.held, ttl/3); {
-		ctx, cancel := context.WithTimeout(l.held, ttl/3*2)
-		err = l.db.Run(ctx, func(tx *Tx) error {
-			tx.Put(leaseKey, nil, TTL(ttl))
+	for l.left(lostAt) > 0 && sleep(l.held, l.left(lostAt)) {
+	}
+}
+
+func (l *Lock) keep() {
+	defer l.stop()
+	for sleep(l.held, l.left(renewedAt)) && l.left(lostAt) > 0 {
+		var now time.Time
+		ctx, cancel := context.WithTimeout(l.held, time.Duration(l.ttl))
+		err := l.db.Run(ctx, func(tx *Tx) error {
+			now = time.Now()
+			tx.Put(leaseKey, nil, l.ttl)
 			return l.Check(tx)
 		})
-		cancel()
+		if cancel(); err != nil {
+			return
+		}
+		l.requestedAt.Store(&now)
 	}
 }

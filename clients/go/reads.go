@@ -72,8 +72,9 @@ func (s *Snapshot) read(ctx context.Context, keys []string) (entries []Entry, _ 
 		if size > len(keys) {
 			size = len(keys)
 		}
+		whole := func(key string) []byte { return []byte(keyBehind(s.db.prefix, key)) }
 		request := &pb.BatchGetRequest{ReadTs: s.version, NewSnapshot: s.version == 0,
-			Keys: mapped(keys[:size], func(key string) []byte { return []byte(s.db.prefix + key) })}
+			Keys: mapped(keys[:size], whole)}
 		call := &pb.Call{Request: &pb.Call_BatchGet{BatchGet: request}}
 		reply, err := s.db.call(ctx, string(request.Keys[0]), call)
 		if errors.Is(err, ErrTooLarge) && size > 1 {

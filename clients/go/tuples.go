@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"reflect"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -17,7 +18,8 @@ const (
 )
 
 // Pack returns a tuple key in FoundationDB's encoding: the keys sort like the tuples. A part is
-// nil, []byte, a string, []any, an integer that fits into int64, a float64 or a bool.
+// nil, []byte, a string in UTF-8, []any, an integer that fits into int64, a float64 other than NaN,
+// or a bool.
 func Pack(parts ...any) (string, error) {
 	key, err := appendParts(nil, parts, "\x00")
 	return string(key), err
@@ -44,6 +46,12 @@ func Unpack(key string) ([]any, error) {
 	return parts, nil
 }
 
+// mayEndWithTerminator reports that byte FF could continue a string, bytes or an inner tuple.
+func mayEndWithTerminator(key string) bool {
+	return strings.HasSuffix(key, "\x00") &&
+		strings.ContainsAny(key, string([]byte{bytesCode, stringCode, nestedCode}))
+}
+
 func appendParts(key []byte, parts []any, null string) (_ []byte, err error) {
 	for _, part := range parts {
 		nested, isNested := part.([]any)
@@ -58,6 +66,10 @@ func appendParts(key []byte, parts []any, null string) (_ []byte, err error) {
 		case value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
 			key = appendText(append(key, bytesCode), string(value.Bytes()))
 		case value.Kind() == reflect.String:
+			if !utf8.ValidString(value.String()) {
+				return nil, newError(ErrInvalidArgument,
+					"a string in a tuple key must be Unicode, not %q; pass other bytes as []byte", part)
+			}
 			key = appendText(append(key, stringCode), value.String())
 		case part == false:
 			key = append(key, falseCode)
@@ -67,7 +79,7 @@ func appendParts(key []byte, parts []any, null string) (_ []byte, err error) {
 			key = appendInt(key, value.Int())
 		case value.CanUint() && value.Uint() < signBit:
 			key = appendInt(key, int64(value.Uint()))
-		case value.Kind() == reflect.Float64:
+		case value.Kind() == reflect.Float64 && !math.IsNaN(value.Float()):
 			raw := math.Float64bits(value.Float())
 			key = binary.BigEndian.AppendUint64(append(key, doubleCode), flip(raw, raw >= signBit))
 		default:

@@ -77,7 +77,7 @@ func (tx *Tx) Scan(r Range, options ...ScanOption) *Rows {
 	}
 	sort.Slice(s.own, func(i, j int) bool { return s.isBefore(s.own[i], s.own[j]) })
 	for _, part := range tx.cleared {
-		if part.Start < stored.End && stored.Start < part.End {
+		if stored.limit > 0 && part.Start < stored.End && stored.Start < part.End {
 			s.cleared, stored.limit = append(s.cleared, part), noLimit
 		}
 	}
@@ -105,7 +105,8 @@ func (tx *Tx) checkOpen() {
 
 func (tx *Tx) write(key string, mutation *pb.Mutation) {
 	tx.checkOpen()
-	mutation.Key, tx.writes[tx.prefix+key] = []byte(tx.prefix+key), mutation
+	key = keyBehind(tx.prefix, key)
+	mutation.Key, tx.writes[key] = []byte(key), mutation
 }
 
 func (tx *Tx) own(key string) Entry {
@@ -118,7 +119,7 @@ func (tx *Tx) own(key string) Entry {
 func (tx *Tx) read(prefix string, keys ...string) ([]Entry, error) {
 	var others []string
 	for _, key := range keys {
-		if key = prefix + key; tx.writes[key] == nil && !anyContains(tx.cleared, key) {
+		if key = keyBehind(prefix, key); tx.writes[key] == nil && !anyContains(tx.cleared, key) {
 			others = append(others, key)
 		}
 	}
@@ -127,7 +128,7 @@ func (tx *Tx) read(prefix string, keys ...string) ([]Entry, error) {
 		return nil, tx.err
 	}
 	return mapped(keys, func(key string) Entry {
-		entry := tx.own(prefix + key)
+		entry := tx.own(keyBehind(prefix, key))
 		if len(stored) > 0 && stored[0].Key == entry.Key {
 			if entry, stored = stored[0], stored[1:]; tx.isSerializable {
 				tx.reads[entry.Key] = !entry.ExpiresAt.IsZero()

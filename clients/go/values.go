@@ -1,6 +1,7 @@
 package nokv
 
 import (
+	"strings"
 	"time"
 
 	pb "nokv/internal/txnpb"
@@ -9,6 +10,9 @@ import (
 const (
 	endKey      = "\xff" // Above all keys.
 	counterBits = 18     // A version has Unix milliseconds above these bits.
+
+	// 31 years, or the year 2001. Durations are below, and dates are not.
+	dateBound = 1e9 * time.Second
 )
 
 // Entry is a key with its value. A transaction's own writes have version 0, and no expiry yet.
@@ -43,14 +47,27 @@ func TuplePrefix(packed string) Range {
 	return Range{packed, packed + endKey} // Byte FF would continue the last string.
 }
 
+// keyBehind returns the whole key. One that would be another view's stays without the prefix: it
+// begins with byte FF, so the stores refuse it.
+func keyBehind(prefix, key string) string {
+	if strings.HasPrefix(key, endKey) && mayEndWithTerminator(prefix) {
+		return key
+	}
+	return prefix + key
+}
+
 // behind returns the range behind a prefix. The other methods need its two bounds.
 func (r Range) behind(prefix string) Range {
 	whole := Range{prefix + r.Start, prefix + r.End}
 	if r.End == "" {
 		whole.End = Prefix(prefix).End
 	}
-	if whole.End == "" || whole.End > endKey {
-		whole.End = endKey
+	above := endKey
+	if mayEndWithTerminator(prefix) && prefix < endKey {
+		above = prefix + endKey
+	}
+	if whole.End == "" || whole.End > above {
+		whole.End = above
 	}
 	if whole.Start == "" {
 		whole.Start = "\x00"
@@ -83,9 +100,10 @@ func ttlMillis(given []TTL) (uint64, error) {
 	if len(given) == 0 {
 		return 0, nil
 	}
-	if len(given) > 1 || given[0] < TTL(time.Millisecond) { // A bare 60 compiles, as 60 ns.
-		return 0, newError(ErrInvalidArgument,
-			"a key can have one time to live, of at least 1 ms, such as nokv.TTL(time.Minute)")
+	// A bare 60 compiles, as 60 ns.
+	if len(given) > 1 || given[0] < TTL(time.Millisecond) || given[0] >= TTL(dateBound) {
+		return 0, newError(ErrInvalidArgument, "a key can have one time to live, from 1 ms to "+
+			"31 years and no date, such as nokv.TTL(time.Minute)")
 	}
 	return uint64(time.Duration(given[0]-1).Milliseconds() + 1), nil
 }

@@ -10,8 +10,9 @@ import { Transaction } from "./transaction.js";
 import { int64 } from "./tuples.js";
 import {
   bytesOf,
+  checkedVersion,
+  checkNoMore,
   checkOptions,
-  raw,
   spanOf,
   spanToDelete,
   ttlOf,
@@ -84,7 +85,7 @@ function credentialsOf({ tls, user, password = "" }: ConnectOptions): Credential
   if (user)
     headers.set("authorization", "Basic " + bytesOf(`${user}:${password}`).toString("base64"));
   if (!tls) return { headers };
-  checkOptions(tls, ["ca", "cert", "key"]);
+  checkOptions(tls, ["ca", "cert", "key"], "tls");
   if (!tls.cert !== !tls.key) throw invalid("tls needs both cert and key, or neither");
   const pems = [tls.ca, tls.key, tls.cert].map((pem) => (pem ? bytesOf(pem) : undefined));
   if (pems.some((pem) => pem && !pem.includes("-----BEGIN")))
@@ -95,20 +96,21 @@ function credentialsOf({ tls, user, password = "" }: ConnectOptions): Credential
 /** A cluster. It keeps the process alive until `close`. */
 export class Database extends Reader {
   /** Returns a view that adds `prefix` to all keys, and removes it from results. */
-  withPrefix(prefix: Value): Database {
-    const more = raw(bytesOf(prefix, "a prefix must be a Uint8Array or a string"));
-    return new Database(this.session.but({ prefix: this.session.prefix + more }));
+  withPrefix(prefix: Key, ...more: never[]): Database {
+    checkNoMore(more);
+    return new Database(this.session.but({ prefix: this.key(prefix) }));
   }
 
   /** Runs `body` in a transaction, again after each conflict, and returns its result. */
   async run<T>(body: (tx: Transaction) => T | Promise<T>, options?: RunOptions): Promise<T> {
-    return (await Transaction.run(this.session.with(options), body, options?.serializable))[0];
+    const session = this.session.with(options, "serializable");
+    return (await Transaction.run(session, body, options?.serializable))[0];
   }
 
   /** Sets a key. */
   async put(key: Key, value: Value, options?: CallOptions & TtlOptions): Promise<void> {
     const change = { case: "put", value: bytesOf(value) } as const;
-    await this.session.with(options).write(this.key(key), change, ttlOf(options));
+    await this.session.with(options, "ttlMs").write(this.key(key), change, ttlOf(options?.ttlMs));
   }
 
   /** Deletes a key, if it exists. */
@@ -128,13 +130,18 @@ export class Database extends Reader {
     value: Value | null,
     options?: CallOptions & TtlOptions,
   ): Promise<boolean> {
-    const expected = int64(version);
-    return this.run(async (tx) => {
+    const [session, expected] = [this.session.with(options, "ttlMs"), int64(version)];
+    const [bytes, ttlMs] = [value === null ? null : bytesOf(value), options?.ttlMs];
+    if (expected < 0) throw invalid(`the version ${version} is negative`);
+    if (ttlOf(ttlMs) && !bytes)
+      throw invalid("null deletes the key, so it can't have a time to live");
+    const [isSet] = await Transaction.run(session, async (tx) => {
       if ((await tx.guard(this.key(key))) !== expected) return false;
-      if (value === null) tx.delete(key);
-      else tx.put(key, value, options);
+      if (bytes) tx.put(key, bytes, { ttlMs });
+      else tx.delete(key);
       return true;
-    }, options);
+    });
+    return isSet;
   }
 
   /** Deletes a range of any size, part by part. After an error, some keys may be deleted. */
@@ -152,10 +159,8 @@ export class Database extends Reader {
 
   /** Returns the database as it is now, or as it was at a version or a time. */
   async snapshot(at?: bigint | Date, options?: CallOptions): Promise<Snapshot> {
-    return new Snapshot(
-      this.session,
-      await this.#version(at instanceof Date ? versionAt(at) : at, options),
-    );
+    const version = at instanceof Date ? versionAt(at) : at;
+    return new Snapshot(this.session, await versionOrNow(this.session.with(options), version));
   }
 
   /** Iterates over the commits in a range. It has no timeout by default. */
@@ -163,14 +168,17 @@ export class Database extends Reader {
     range: Range = {},
     options: WatchOptions = {},
   ): Promise<AsyncGenerator<Commit, void>> {
-    const session = this.session.with(options).limited(options.timeoutMs ?? Infinity);
-    const span = spanOf(session.prefix, range);
-    return follow(session, span, await this.#version(options.after, options), options);
+    const session = this.session.with(options, "after", "progress", "previous");
+    const [span, limited] = [
+      spanOf(session.prefix, range),
+      session.limited(options.timeoutMs ?? Infinity),
+    ];
+    return follow(limited, span, await versionOrNow(session, options.after), options);
   }
 
   /** Waits for a lock, by default forever. Others can take it `ttlMs` after this process stops. */
   async lock(name: Key, options: CallOptions & TtlOptions = {}): Promise<Lock> {
-    checkOptions(options);
+    checkOptions(options, ["ttlMs", "timeoutMs", "signal"]);
     const { ttlMs = 15_000, timeoutMs = Infinity, signal } = options;
     return Lock.acquire(
       this.session.with({ signal }).but({ prefix: this.key(name) }),
@@ -195,10 +203,8 @@ export class Database extends Reader {
   rows(session: Session, scan: Scan): AsyncGenerator<Entry, void> {
     return new Snapshot(session).rows(session, scan);
   }
+}
 
-  async #version(version: bigint | undefined, options?: CallOptions): Promise<bigint> {
-    if (version === undefined) return this.session.with(options).now();
-    if (version <= 0) throw invalid(`a version must be above 0, not ${version}`);
-    return int64(version);
-  }
+async function versionOrNow(session: Session, version?: bigint): Promise<bigint> {
+  return version === undefined ? session.now() : checkedVersion(version);
 }

@@ -1,7 +1,7 @@
 // Reads of one version.
 import { invalid, is } from "./errors.js";
 import { Stream, type Session } from "./session.js";
-import { raw, rawKey, spanOf, ttlOf, wire, wireSpan } from "./values.js";
+import { checkOptions, keyBehind, raw, spanOf, ttlOf, wire, wireSpan } from "./values.js";
 import type { CallOptions, Entry, Key, Range, RawKey, Span } from "./values.js";
 
 const BATCH_KEYS_MAX = 4096;
@@ -48,18 +48,15 @@ export abstract class Reader {
 
   /** Iterates over a range, in one snapshot. The timeout is for each page. */
   scan(range: Range = {}, options: ScanOptions = {}): AsyncGenerator<Entry, void> {
+    const session = this.session.with(options, "limit", "reverse");
     const { limit = Infinity, reverse } = options;
     if (limit < 0 || limit !== Math.floor(limit)) throw invalid(`the limit ${limit} is no count`);
-    return this.rows(this.session.with(options), {
-      ...spanOf(this.session.prefix, range),
-      limit,
-      reverse,
-    });
+    return this.rows(session, { ...spanOf(session.prefix, range), limit, reverse });
   }
 
   /** @internal */
   protected key(key: Key): RawKey {
-    return this.session.prefix + rawKey(key);
+    return keyBehind(this.session.prefix, key);
   }
 
   /** @internal */
@@ -85,9 +82,10 @@ export class Snapshot extends Reader {
 
   /** Keeps the snapshot readable for 1 s to 10 minutes from now. Repeat it for more. */
   async keep(ttlMs: number, options?: CallOptions): Promise<void> {
+    checkOptions({ ttlMs: ttlMs ?? null }, ["ttlMs"]);
     await this.session
       .with(options)
-      .call("keepAlive", { readTs: this.#version, snapshotTtlMs: ttlOf({ ttlMs }) });
+      .call("keepAlive", { readTs: this.#version, snapshotTtlMs: ttlOf(ttlMs) });
   }
 
   /** @internal */

@@ -6,7 +6,7 @@ import { is, NokvError, unavailable } from "./errors.js";
 import { ATTEMPT_MS, CALL_BYTES_MAX, METHODS, type Call, type Done, type Link } from "./link.js";
 import type * as pb from "./txn_pb.js";
 import { checkOptions, expiry, view, wire } from "./values.js";
-import type { CallOptions, Entry, RawKey } from "./values.js";
+import type { CallOptions, Entry, OptionName, RawKey } from "./values.js";
 
 const TURN_MS = 10_000; // A repeated call for a turn loses its place in the queue.
 const BYTES_PER_MS = 1024;
@@ -35,9 +35,10 @@ export class Session {
     return Object.assign(new Session(this.cluster, this.timeoutMs), this, changes);
   }
 
-  with(options?: CallOptions): Session {
-    if (!options) return this;
-    checkOptions(options);
+  /** `more` names the other options of the call. */
+  with(options?: CallOptions, ...more: OptionName[]): Session {
+    if (options === undefined) return this;
+    checkOptions(options, [...more, "timeoutMs", "signal"]);
     if (options.signal) setMaxListeners(0, options.signal); // Many calls may share it.
     return this.but({
       timeoutMs: options.timeoutMs ?? this.timeoutMs,

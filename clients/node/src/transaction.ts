@@ -5,7 +5,7 @@ import { invalid, is, NokvError } from "./errors.js";
 import { Reader, Snapshot, type Scan } from "./reads.js";
 import { Attempts, type Session } from "./session.js";
 import * as pb from "./txn_pb.js";
-import { bytesOf, contains, max, min, raw } from "./values.js";
+import { bytesOf, checkNoMore, checkOptions, contains, max, min, raw } from "./values.js";
 import { spanOfKey, spanToDelete, ttlOf, wire, wireSpan } from "./values.js";
 import type { Entry, Key, Range, RawKey, Span, TtlOptions, Value } from "./values.js";
 
@@ -33,9 +33,10 @@ export class Transaction extends Reader {
   }
 
   /** Sets a key. Its time to live counts from the commit. */
-  put(key: Key, value: Value, options?: TtlOptions): void {
+  put(key: Key, value: Value, options: TtlOptions = {}): void {
     this.#checkOpen();
-    const ttlMs = ttlOf(options);
+    checkOptions(options, ["ttlMs"]);
+    const ttlMs = ttlOf(options.ttlMs);
     this.#writes.set(this.key(key), {
       kind: ttlMs ? PUT_WITH_TTL : PUT,
       value: bytesOf(value),
@@ -44,13 +45,15 @@ export class Transaction extends Reader {
   }
 
   /** Deletes a key, if it exists. */
-  delete(key: Key): void {
+  delete(key: Key, ...more: never[]): void {
+    checkNoMore(more);
     this.#checkOpen();
     this.#writes.set(this.key(key), { kind: DELETE });
   }
 
   /** Deletes a range atomically. Its keys count for the limits of the transaction. */
-  deleteRange(range: Range): void {
+  deleteRange(range: Range, ...more: never[]): void {
+    checkNoMore(more);
     this.#checkOpen();
     const span = spanToDelete(this.session.prefix, range);
     for (const key of this.#writes.keys()) if (contains(span, key)) this.#writes.delete(key);

@@ -3,7 +3,9 @@ import { invalid } from "./errors.js";
 
 /** A floating-point part of a tuple. A plain number is an integer, as in the other languages. */
 export class Float {
-  constructor(readonly value: number) {}
+  constructor(readonly value: number) {
+    if (typeof value !== "number") throw new TypeError(`Float needs a number, not ${typeof value}`);
+  }
 }
 
 type Part = null | Uint8Array | string | Tuple | number | bigint | Float | boolean;
@@ -17,6 +19,20 @@ export function pack(tuple: Tuple): Buffer {
   return Buffer.from(Array.from(tuple, encode).flat());
 }
 
+/** Whether byte FF behind `key` could continue a string, bytes or an inner tuple. */
+export const mayEndWithTerminator = (key: string) =>
+  key.endsWith("\0") &&
+  [BYTES, STRING, NESTED].some((code) => key.includes(String.fromCharCode(code)));
+
+/** Buffer.from alone would turn all halves of surrogate pairs into the same character. */
+export function utf8(text: string): Buffer {
+  if (/\p{Surrogate}/u.test(text))
+    throw invalid(
+      "a string must be Unicode, but has half a surrogate pair; was it cut inside an emoji?",
+    );
+  return Buffer.from(text);
+}
+
 export function int64(value: number | bigint, advice = ""): bigint {
   const fits =
     typeof value === "bigint" ? BigInt.asIntN(64, value) === value : Number.isSafeInteger(value);
@@ -28,7 +44,7 @@ function encode(part: Part): number[] {
   const escaped = (bytes: Uint8Array) => [...bytes].flatMap((byte) => byte || [0, ESCAPE]);
   if (part === null) return [NULL];
   if (part instanceof Uint8Array) return [BYTES, ...escaped(part), 0];
-  if (typeof part === "string") return [STRING, ...escaped(Buffer.from(part)), 0];
+  if (typeof part === "string") return [STRING, ...escaped(utf8(part)), 0];
   if (typeof part === "boolean") return [part ? TRUE : FALSE];
   if (typeof part === "number" || typeof part === "bigint") {
     const value = int64(part, "; for a fraction in a tuple key, use new Float()");
@@ -40,6 +56,7 @@ function encode(part: Part): number[] {
       : [ZERO + bytes.length, ...bytes];
   }
   if (part instanceof Float) {
+    if (Number.isNaN(part.value)) throw invalid("a tuple key can't have NaN");
     const bytes = Buffer.alloc(8);
     bytes.writeDoubleBE(part.value);
     return [DOUBLE, ...flip(bytes, bytes[0] >= 128)];
@@ -60,6 +77,7 @@ function flip(bytes: Uint8Array, isNegative: boolean): Buffer {
 
 /** Decodes the result of `pack`. Integers are numbers if they are safe, and bigints otherwise. */
 export function unpack(key: Uint8Array): Tuple {
+  if (!(key instanceof Uint8Array)) throw new TypeError(`unpack needs bytes, not ${typeof key}`);
   let at = 0;
   const take = (size: number) => {
     if (size > 8 || at + size > key.length) throw invalid("the key is not a tuple");
@@ -79,7 +97,9 @@ export function unpack(key: Uint8Array): Tuple {
     if (code === NESTED) return untilTerminator(null, decode);
     if (code === BYTES || code === STRING) {
       const bytes = Buffer.from(untilTerminator(0, () => take(1)[0]));
-      return code === BYTES ? bytes : bytes.toString();
+      if (code === BYTES) return bytes;
+      if (!Buffer.from(bytes.toString()).equals(bytes)) throw invalid("the key is not a tuple");
+      return bytes.toString();
     }
     const bytes = take(code === DOUBLE ? 8 : Math.abs(code - ZERO));
     if (code === DOUBLE) return new Float(flip(bytes, bytes[0] < 128).readDoubleBE());

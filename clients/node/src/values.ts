@@ -1,6 +1,6 @@
 // Keys, values, ranges and times, and their forms on the wire.
 import { invalid } from "./errors.js";
-import { pack, type Tuple } from "./tuples.js";
+import { int64, mayEndWithTerminator, pack, utf8, type Tuple } from "./tuples.js";
 
 export type Value = Uint8Array | string;
 export type Key = Value | Tuple;
@@ -56,8 +56,31 @@ export interface Span {
 
 export const END = "\xff"; // Above all keys.
 const COUNTER_BITS = 18n; // A version has Unix milliseconds above these bits.
-const CALL_OPTIONS =
-  "timeoutMs signal ttlMs limit reverse serializable after progress previous".split(" ");
+const DATE_MS = 1e12; // 31 years, or the year 2001. Durations are below, and dates are not.
+const OPTION_TYPES = {
+  timeoutMs: "Number",
+  connectTimeoutMs: "Number",
+  ttlMs: "Number",
+  limit: "Number",
+  after: "BigInt",
+  signal: "AbortSignal",
+  reverse: "Boolean",
+  serializable: "Boolean",
+  progress: "Boolean",
+  previous: "Boolean",
+  discover: "Boolean",
+  user: "String",
+  password: "String",
+  // Their users check these.
+  tls: "",
+  ca: "",
+  cert: "",
+  key: "",
+  prefix: "",
+  start: "",
+  end: "",
+};
+export type OptionName = keyof typeof OPTION_TYPES;
 
 export const view = (bytes: Uint8Array) =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -73,33 +96,49 @@ export const max = (a: RawKey, b: RawKey) => (a > b ? a : b);
 
 /** Returns a copy, because all attempts of a write must send the same bytes. */
 export function bytesOf(value: unknown, rule = "a value must be a Uint8Array or a string"): Buffer {
-  if (typeof value === "string" || value instanceof Uint8Array) return Buffer.from(value);
+  if (typeof value === "string") return utf8(value);
+  if (value instanceof Uint8Array) return Buffer.from(value);
   throw new TypeError(`${rule}, not ${value === null ? "null" : typeof value}`);
 }
 
-export function rawKey(key: Key): RawKey {
+function rawKey(key: Key): RawKey {
   const rule = "a key must be a Uint8Array, a string or an array";
   return (Array.isArray(key) ? pack(key) : bytesOf(key, rule)).toString("latin1");
 }
 
+export function keyBehind(base: RawKey, key: Key): RawKey {
+  const own = rawKey(key);
+  // It would be another view's key.
+  if (own[0] === END && mayEndWithTerminator(base))
+    throw invalid("in the view of a tuple, a key must not begin with byte FF");
+  return base + own;
+}
+
 export function spanOf(base: RawKey, range: Range): Span {
-  const { prefix = "", start = "", end = "", ...others } = range;
-  if (typeof range !== "object" || Object.keys(others).length) {
-    throw new TypeError("a range must be an object with only prefix, start or end");
-  }
+  checkOptions(range, ["prefix", "start", "end"], "a range");
+  checkDefined(range, "prefix"); // `start` and `end` can be the cursor of a first page.
+  const { prefix = "", start = "", end = "" } = range;
   const [first, last] = [base + rawKey(prefix), rawKey(end)];
   // Behind a tuple, byte FF would continue its last string.
   const above = Array.isArray(prefix) ? first + END : successor(first);
   return {
     start: max(max(first, base + rawKey(start)), "\0"),
-    end: min(above, last ? base + last : END),
+    end: min(min(above, last ? base + last : END), mayEndWithTerminator(base) ? base + END : END),
   };
 }
 
 export function spanToDelete(base: RawKey, range: Range): Span {
   const span = spanOf(base, range);
+  checkDefined(range, "start", "end");
   if (range.prefix?.length || range.start?.length || range.end?.length) return span;
   throw invalid('the range has no bound; to delete all keys, pass { start: "\\0" }');
+}
+
+function checkDefined(range: Range, ...names: (keyof Range)[]): void {
+  for (const name of names) {
+    if (name in range && range[name] === undefined)
+      throw new TypeError(`the range's ${name} is undefined; for no bound, leave it out`);
+  }
 }
 
 function successor(prefix: RawKey): RawKey {
@@ -108,22 +147,40 @@ function successor(prefix: RawKey): RawKey {
   return last < 0 ? END : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
-/** Plain JavaScript would ignore a mistake such as `{ ttl: 60 }`. */
-export function checkOptions(options: object, names = CALL_OPTIONS): void {
-  if (typeof options !== "object")
-    throw new TypeError(`options must be an object, not ${typeof options}`);
-  for (const [name, value] of Object.entries(options)) {
+const typeOf = (value: unknown) =>
+  Object.prototype.toString.call(value).slice("[object ".length, -1);
+
+/** Plain JavaScript would ignore a mistake such as `{ ttl: 60 }`, or take "false" for true. */
+export function checkOptions(options: object, names: OptionName[], what = "options"): void {
+  if (typeOf(options) !== "Object")
+    throw new TypeError(
+      `${what} must be an object with ${names.join(", ")}, not ${typeOf(options)}`,
+    );
+  for (const [name, value] of Object.entries(options) as [OptionName, number][]) {
     if (!names.includes(name))
-      throw new TypeError(`there is no option ${name}; the options are ${names.join(", ")}`);
-    if (name.endsWith("Ms") && value !== undefined && value !== Number(value))
-      throw new TypeError(`${name} must be a number, not the ${typeof value} ${value}`);
+      throw new TypeError(`there is no option ${name}; ${what} can have ${names.join(", ")}`);
+    const type = OPTION_TYPES[name];
+    if (value === undefined || !type) continue;
+    if (typeOf(value) !== type)
+      throw new TypeError(`${name} must be a ${type}, not ${typeOf(value)}`);
+    if (name.endsWith("Ms") && !((value >= 0 && value < DATE_MS) || value === Infinity))
+      throw invalid(`${name} must be a duration from 0 to 31 years, and no date, not ${value}`);
   }
 }
 
-export function ttlOf(options: TtlOptions = {}): bigint {
-  checkOptions(options);
-  const { ttlMs } = options;
+/** For a call without options. */
+export function checkNoMore(more: unknown[]): void {
+  if (more.length) throw new TypeError("the call takes only one argument");
+}
+
+export function checkedVersion(version: bigint): bigint {
+  if (typeof version === "bigint" && version >> COUNTER_BITS >= DATE_MS) return int64(version);
+  throw invalid(`${version} is not the version of a snapshot, an entry or a commit`);
+}
+
+/** `ttlMs` has passed `checkOptions`. */
+export function ttlOf(ttlMs?: number): bigint {
   if (ttlMs === undefined) return 0n;
-  if (ttlMs > 0 && ttlMs <= Number.MAX_SAFE_INTEGER) return BigInt(Math.ceil(ttlMs));
-  throw invalid(`a time to live must be above 0, not ${ttlMs}`);
+  if (ttlMs >= 1 && ttlMs < Infinity) return BigInt(Math.ceil(ttlMs));
+  throw invalid(`a time to live must be finite and at least 1 ms, not ${ttlMs}`);
 }

@@ -11,7 +11,7 @@ from ._cluster import Cluster
 from ._link import Credentials, Tls
 from ._session import Session
 from ._slots import ThreadSlot, block
-from ._values import Commit, Duration, Entry, Key, Value, seconds
+from ._values import Commit, Duration, Entry, Key, Value, flag, seconds
 
 T = TypeVar("T")
 
@@ -23,7 +23,7 @@ def connect(addresses: str, *, tls: Tls | None = None, user: str = "", password:
 
     `timeout` is for each call, each transaction with all its attempts, and each page of a scan.
     """
-    cluster = Cluster(addresses, Credentials(tls, user, password), discover)
+    cluster = Cluster(addresses, Credentials(tls, user, password), flag("discover", discover))
     session = Session(cluster, ThreadSlot, seconds(timeout))
     return Database(block(aio.Database(session)._open(connect_timeout)))
 
@@ -107,7 +107,7 @@ class Lock:
 
     @property
     def held(self) -> bool:
-        """False once the lock may be lost. Only `check` and `token` are safe against pauses."""
+        """Turns False before another client can get the lock, and stays so."""
         return self._inner.held
 
     def acquire(self) -> None:
@@ -135,7 +135,7 @@ class Database(Reader):
 
     _inner: aio.Database
 
-    def with_prefix(self, prefix: Value) -> "Database":
+    def with_prefix(self, prefix: Key) -> "Database":
         """Returns a view that adds `prefix` to all keys, and removes it from results."""
         return Database(self._inner.with_prefix(prefix))
 

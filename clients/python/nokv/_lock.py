@@ -6,6 +6,7 @@ import math
 import threading
 import time
 from collections.abc import Awaitable
+from dataclasses import replace
 
 from ._errors import InvalidArgument, LockLost, SnapshotTooOld, Unavailable
 from ._session import Session
@@ -13,43 +14,56 @@ from ._transaction import Transaction, run
 from ._values import Entry, Range, version_at
 from ._watch import follow
 
+LEASE, TOKEN = b"/lease", b"/token"
+TTL_SECONDS_MIN = 0.5
+RENEWED_AT, LOST_AT = 0.25, 0.9  # Parts of the ttl. The rest covers late timers and clock drift.
+LATE_ANSWERS_MAX = 3
+
+
+class Age:
+    """The time since a lease was requested. The monotonic clock misses a machine's suspension."""
+
+    def __init__(self) -> None:
+        self._monotonic, self._wall = time.monotonic(), time.time()
+
+    def seconds(self) -> float:
+        return max(time.monotonic() - self._monotonic, time.time() - self._wall)
+
 
 class Lock:
     """A lock for one holder at a time. `token` grows with each new holder."""
 
     def __init__(self, session: Session, name: bytes, ttl: float, timeout: float) -> None:
-        self._session, self._name, self._ttl, self._timeout = session, name, ttl, timeout
-        self._lease_key, self._token_key = name + b"/lease", name + b"/token"
-        self._over = threading.Event()
-        self._valid_until = -math.inf
+        if not TTL_SECONDS_MIN <= ttl < math.inf:
+            raise InvalidArgument(f"a lock needs a finite time to live of 0.5 s or more, not {ttl}")
+        self._session, self._name = replace(session, prefix=name), name
+        self._ttl, self._timeout = ttl, timeout
+        self._in_use, self._over = threading.Lock(), threading.Event()
+        self._age = Age()
         self.token = 0
 
     @property
     def held(self) -> bool:
-        """False once the lock may be lost. Only `check` and `token` are safe against pauses."""
-        return not self._over.is_set() and time.monotonic() < self._valid_until
+        """Turns False before another client can get the lock, and stays so."""
+        if self.token and self._left(LOST_AT) <= 0:
+            self._over.set()
+        return bool(self.token) and not self._over.is_set()
 
     async def acquire(self) -> None:
         """Waits for the lock, and then renews it in the background."""
-        if self.token:
+        if not self._in_use.acquire(blocking=False):
             raise InvalidArgument("a Lock can be acquired only once; call lock() again")
-        waiting = self._session.limited(self._timeout)
-        while True:
-            lease, version = await run(self._session, self._take)
-            if not lease:
-                break
-            try:
-                await self._await_end(waiting, lease, version)
-            except Unavailable as error:
-                if error.reason != "BUSY":
-                    raise Unavailable(f"another client holds the lock {self._name!r}") from error
-        self.token, self._valid_until = version, time.monotonic() + self._ttl
+        try:
+            self.token = await self._wait()
+        except BaseException:
+            self._in_use.release()
+            raise
         self._session.in_background(self._keep)
 
     def check(self, tx: Transaction) -> Awaitable[None]:
         """Lets `tx` commit only if no other client has taken the lock. Raises LockLost."""
         async def compare() -> None:
-            if not 0 < self.token == await tx._guard(self._session.prefix + self._token_key):
+            if not 0 < self.token == await tx._guard(self._name + TOKEN):
                 raise LockLost(f"this client no longer holds the lock {self._name!r}")
             tx._open_checks -= 1
 
@@ -58,9 +72,10 @@ class Lock:
 
     async def release(self) -> None:
         """Frees the lock, unless it is lost."""
-        self._over.set()
-        with contextlib.suppress(LockLost):
-            await run(self._session, self._free)
+        if self.token:
+            self._over.set()
+            with contextlib.suppress(LockLost):
+                await run(self._session, self._free)
 
     async def __aenter__(self) -> "Lock":
         await self.acquire()
@@ -69,20 +84,42 @@ class Lock:
     async def __aexit__(self, *_: object) -> None:
         await self.release()
 
+    def _left(self, part: float) -> float:
+        return self._ttl * part - self._age.seconds()
+
+    async def _wait(self) -> int:
+        waiting, late_answers = self._session.limited(self._timeout), 0
+        while late_answers < LATE_ANSWERS_MAX:
+            lease, version = await run(self._session, self._take)
+            if not lease:
+                if self._left(LOST_AT) > 0:
+                    return version
+                late_answers += 1
+                continue
+            try:
+                await self._await_end(waiting, lease, version)
+            except Unavailable as error:
+                if error.reason != "BUSY":
+                    raise Unavailable(f"another client holds the lock {self._name!r}") from error
+        raise Unavailable(f"the lock {self._name!r} expires before the answer comes; raise its ttl")
+
     async def _take(self, tx: Transaction) -> Entry | None:
-        if not (lease := await tx.get_entry(self._lease_key)):
-            tx.put(self._lease_key, b"", ttl=self._ttl)
-            tx.put(self._token_key, b"")
+        self._age = Age()
+        if not (lease := await tx.get_entry(LEASE)):
+            tx.put(LEASE, b"", ttl=self._ttl)
+            tx.put(TOKEN, b"")
         return lease
 
-    async def _renew(self, tx: Transaction) -> None:
+    async def _renew(self, tx: Transaction) -> Age:
+        age = Age()
         await self.check(tx)
-        tx.put(self._lease_key, b"", ttl=self._ttl)
+        tx.put(LEASE, b"", ttl=self._ttl)
+        return age
 
     async def _free(self, tx: Transaction) -> None:
         await self.check(tx)
-        tx.delete(self._lease_key)
-        tx.delete(self._token_key)
+        tx.delete(LEASE)
+        tx.delete(TOKEN)
 
     async def _await_end(self, session: Session, lease: Entry, after: int) -> None:
         key = session.prefix + lease.key
@@ -96,9 +133,7 @@ class Lock:
 
     async def _keep(self, session: Session) -> None:
         try:
-            while not self._over.wait(self._ttl / 3):
-                began = time.monotonic()
-                await run(session.limited(self._ttl * 2 / 3), self._renew)
-                self._valid_until = began + self._ttl
+            while not self._over.wait(self._left(RENEWED_AT)) and self.held:
+                self._age, _ = await run(replace(session, timeout=self._left(LOST_AT)), self._renew)
         finally:
             self._over.set()

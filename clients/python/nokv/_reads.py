@@ -4,10 +4,11 @@ from collections.abc import AsyncGenerator, Iterable
 from contextlib import closing
 
 from . import txn_pb2 as pb
-from ._errors import InvalidArgument, TooLarge
+from ._errors import TooLarge
 from ._session import Session, Stream
 from ._slots import Items
-from ._values import Duration, Entry, Key, Range, key_bytes, range_of, ttl_ms
+from ._values import (Duration, Entry, Key, Range, flag, integer, key_behind, range_of, seconds,
+                      ttl_ms)
 
 BATCH_KEYS_MAX = 4096
 ALL = 1 << 53  # As a limit.
@@ -40,13 +41,12 @@ class Reader:
     def scan(self, prefix: Key = b"", *, start: Key = b"", end: Key = b"",
              limit: int | None = None, reverse: bool = False) -> Rows:
         """Iterates over the keys with `prefix` from `start` to before `end`, in one snapshot."""
-        if limit is not None and limit < 0:
-            raise InvalidArgument(f"the limit {limit} is negative")
+        limit = ALL if limit is None else integer("a limit", limit)
         span = range_of(self._session.prefix, prefix, start, end)
-        return Items(self._scan(span, ALL if limit is None else limit, reverse))
+        return Items(self._scan(span, limit, flag("reverse", reverse)))
 
     def _key(self, key: Key) -> bytes:
-        return self._session.prefix + key_bytes(key)
+        return key_behind(self._session.prefix, key)
 
     async def _read(self, keys: list[bytes]) -> list[Entry | None]:
         raise NotImplementedError
@@ -64,8 +64,8 @@ class Snapshot(Reader):
 
     async def keep(self, ttl: Duration) -> None:
         """Keeps the snapshot readable for 1 s to 10 minutes from now. Repeat it for more."""
-        await self._session.call(
-            "keep_alive", pb.KeepAliveRequest(read_ts=self.version, snapshot_ttl_ms=ttl_ms(ttl)))
+        request = pb.KeepAliveRequest(read_ts=self.version, snapshot_ttl_ms=ttl_ms(seconds(ttl)))
+        await self._session.call("keep_alive", request)
 
     async def _begin(self) -> int:
         if not self.version:

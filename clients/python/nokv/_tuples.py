@@ -1,5 +1,7 @@
 """Tuple keys in FoundationDB's encoding: the bytes sort like the tuples."""
 
+import contextlib
+import math
 import re
 import struct
 from typing import Any
@@ -28,6 +30,11 @@ def unpack(key: bytes) -> tuple[Any, ...]:
     return tuple(parts)
 
 
+def may_end_with_terminator(key: bytes) -> bool:
+    """Whether byte FF behind `key` could continue a string, bytes or an inner tuple."""
+    return key.endswith(b"\0") and any(code in key for code in (BYTES, STRING, NESTED))
+
+
 def _encode(part: object) -> bytes:
     match part:
         case None:
@@ -49,6 +56,8 @@ def _encode(part: object) -> bytes:
                 return b"%c%b" % (ZERO - size, (part + (1 << 8 * size) - 1).to_bytes(size, "big"))
             return b"%c%b" % (ZERO + size, part.to_bytes(size, "big"))
         case float():
+            if math.isnan(part):
+                raise InvalidArgument("a tuple key can't have NaN")
             bits = int.from_bytes(struct.pack(">d", part), "big")
             return struct.pack(">BQ", DOUBLE, bits ^ (ALL_BITS if bits & SIGN else SIGN))
     raise TypeError(f"a tuple key can't have a part of type {type(part).__name__}")
@@ -61,7 +70,8 @@ def _decode(key: bytes, start: int) -> tuple[object, int]:
         return None if code == NULL else code == TRUE, at
     if code in (BYTES, STRING) and (end := TERMINATOR.search(key, at)):
         raw = key[at:end.start()].replace(ESCAPED_NULL, b"\0")
-        return raw if code == BYTES else raw.decode(), end.end()
+        with contextlib.suppress(UnicodeDecodeError):
+            return raw if code == BYTES else raw.decode(), end.end()
     if code == NESTED:
         parts: list[object] = []
         while at < len(key):

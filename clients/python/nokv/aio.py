@@ -22,8 +22,8 @@ from ._reads import ALL, Reader, Rows, Snapshot
 from ._session import Attempts, Session
 from ._slots import Items, LoopSlot
 from ._transaction import Transaction, run
-from ._values import (Duration, Entry, Key, Range, Value, key_bytes, range_of, range_to_delete,
-                      seconds, ttl_ms, value_bytes, version_at)
+from ._values import (Duration, Entry, Key, Range, Value, checked_version, flag, integer, range_of,
+                      range_to_delete, seconds, ttl_ms, value_bytes, version_at)
 from ._watch import Commits, follow
 
 __all__ = ["Database", "Lock", "Reader", "Snapshot", "Transaction", "connect"]
@@ -35,17 +35,16 @@ async def connect(addresses: str, *, tls: Tls | None = None, user: str = "", pas
                   timeout: Duration = 30, connect_timeout: Duration = 5,
                   discover: bool = True) -> "Database":
     """Like `nokv.connect`."""
-    cluster = Cluster(addresses, Credentials(tls, user, password), discover)
+    cluster = Cluster(addresses, Credentials(tls, user, password), flag("discover", discover))
     return await Database(Session(cluster, LoopSlot, seconds(timeout)))._open(connect_timeout)
 
 
 class Database(Reader):
     """A cluster. Tasks, event loops and forked processes may share it."""
 
-    def with_prefix(self, prefix: Value) -> "Database":
+    def with_prefix(self, prefix: Key) -> "Database":
         """Returns a view that adds `prefix` to all keys, and removes it from results."""
-        more = value_bytes(prefix, "a prefix must be bytes or str")
-        return Database(replace(self._session, prefix=self._session.prefix + more))
+        return Database(replace(self._session, prefix=self._key(prefix)))
 
     def with_timeout(self, timeout: Duration) -> "Database":
         """Returns a view with another timeout."""
@@ -54,7 +53,7 @@ class Database(Reader):
     async def run(self, body: Callable[[Transaction], Awaitable[T]], *,
                   serializable: bool = True) -> T:
         """Runs `body` in a transaction, again after each conflict, and returns its result."""
-        return (await run(self._session, body, serializable))[0]
+        return (await run(self._session, body, flag("serializable", serializable)))[0]
 
     async def put(self, key: Key, value: Value, *, ttl: Duration | None = None) -> None:
         """Sets a key. It expires after `ttl`."""
@@ -67,13 +66,15 @@ class Database(Reader):
 
     async def add(self, key: Key, delta: int) -> int:
         """Adds to a 64-bit integer in decimal text, and returns the sum. An absent key is 0."""
-        return int((await self._session.write(pb.WriteRequest(key=self._key(key), add=delta))).sum)
+        request = pb.WriteRequest(key=self._key(key), add=integer("delta", delta, -1 << 63))
+        return int((await self._session.write(request)).sum)
 
     async def compare_and_set(self, key: Key, version: int, value: Value | None, *,
                               ttl: Duration | None = None) -> bool:
         """Sets the key, or deletes it for None, if it has `version`. An absent key has 0."""
-        if not isinstance(version, int):
-            raise TypeError(f"a version must be the int of an Entry, not {type(version).__name__}")
+        version = integer("the version of an Entry", version)
+        if ttl_ms(ttl) and value is None:
+            raise InvalidArgument("None deletes the key, so it can't have a time to live")
 
         async def swap(tx: Transaction) -> bool:
             if await tx._guard(self._key(key)) != version:
@@ -118,11 +119,12 @@ class Database(Reader):
         """
         span = range_of(self._session.prefix, prefix, start, end)
         session, after = self._session.limited(seconds(timeout)), await self._version(after)
-        return Items(follow(session, span, after, progress=progress, previous=previous))
+        return Items(follow(session, span, after, progress=flag("progress", progress),
+                            previous=flag("previous", previous)))
 
     def lock(self, name: Key, *, ttl: Duration = 15, timeout: Duration = math.inf) -> Lock:
         """Returns a lock for `async with`. Others can take it `ttl` after this process stops."""
-        return Lock(self._session, key_bytes(name), seconds(ttl), seconds(timeout))
+        return Lock(self._session, self._key(name), seconds(ttl), seconds(timeout))
 
     def close(self) -> None:
         """Ends the calls and connections of the database and of all its views."""
@@ -146,9 +148,7 @@ class Database(Reader):
         return self
 
     async def _version(self, version: int | None) -> int:
-        if version is not None and version <= 0:
-            raise InvalidArgument(f"a version must be above 0, not {version}")
-        return version or await self._session.now()
+        return await self._session.now() if version is None else checked_version(version)
 
     async def _read(self, keys: list[bytes]) -> list[Entry | None]:
         if len(keys) != 1:

@@ -17,6 +17,7 @@ import time
 from pathlib import Path
 
 from clients import packages
+from clients.proxy import Proxy
 from harness import cluster_case, cluster_processes as processes, port_forward, redis_server
 
 
@@ -127,6 +128,19 @@ class Faults(packages.Case):
             # Also if no call waits long enough to give up the store.
             self.for_all(lambda agent: self.wait_for("a value", lambda: agent.ask("get", key="a", timeout=700) == "-"), agents)
             self.for_all(packages.Agent.end, agents)
+
+    def test_a_holder_on_a_slow_network_hears_of_the_loss_before_the_next_has_the_lock(self):
+        def check(language):
+            with Proxy([self.store]) as proxy, packages.Agent(language) as first, packages.Agent(language) as second:
+                first.connect(proxy.address)
+                second.connect(self.store)
+                proxy.plan("commit", "drop", "pass")  # The answer comes with the repeat.
+                token = int(first.ask("lock", key="slow", ttl=6000))
+                proxy.plan("batch_get", "drop")
+                self.assertGreater(int(second.ask("lock", key="slow")), token)
+                first.expect("false", "held")
+
+        self.for_all(check)
 
     def test_a_paused_holder_of_a_lock_cannot_write_after_the_next(self):
         def check(pair):

@@ -50,6 +50,14 @@ class Tuples(packages.Case):
             for damaged in ("0261", "026100ff", "05", "0500ff", "1601", "2100", "61", "03" + "00" * 20):
                 agent.expect("INVALID_ARGUMENT: *not a tuple", "repack", key=damaged)
 
+    def test_parts_that_would_make_different_keys_equal_are_refused(self):
+        for agent in self.agents():
+            agent.expect("INVALID_ARGUMENT: *NaN", "pack", parts=[("float", "NaN")])
+            is_python = agent.language in ("python", "asyncio")
+            agent.expect("OTHER: *surrogates*" if is_python else "INVALID_ARGUMENT: *Unicode*", "pack", parts=[("cut", "😀")])
+            # A string of Go can hold these bytes, so Unpack returns them.
+            agent.expect("INVALID_ARGUMENT: *", "repack", key="02f09f00")
+
 
 class Scenarios(packages.Case):
     @classmethod

@@ -201,7 +201,10 @@ class Secured(packages.Case):
         cluster = self.enter(SecuredCluster(cluster_case.PROGRAMS, self.enter(redis_server.scratch()), stores=1)).start()
         store, ca = cluster.addresses[1], cluster.node.ca
         packages.run("node", packages.HERE / "agents/traps.js", store, ca, cluster.node.cert, cluster.node.key)
-        self.enter(Agent("go")).connect(store, ca=ca).expect("INVALID_ARGUMENT: *1 ms*", "barettl")
+        packages.run(packages.PYTHON, packages.HERE / "agents/traps.py", store, ca)
+        go = self.enter(Agent("go")).connect(store, ca=ca)
+        go.expect("INVALID_ARGUMENT: *1 ms*", "barettl")
+        go.expect("INVALID_ARGUMENT: *1 ms*", "baretimeout", address=store)
         python = self.enter(Agent("python"))
         is_refused(python, "INVALID_ARGUMENT: .*PEM", address=store, ca=__file__)
         is_refused(python, "INVALID_ARGUMENT: .*HOST:PORT", address=[store])

@@ -25,7 +25,7 @@ type command struct {
 	Timeout, Cancel                                                   time.Duration
 	Time                                                              int64
 	At, Version                                                       uint64 `json:",string"`
-	Reverse, Previous, Unchecked, Alone                               bool
+	Reverse, Previous, Unchecked, Alone, High                         bool
 	Parts                                                             []any
 }
 
@@ -81,6 +81,9 @@ func (c command) answer(tx *nokv.Tx) (result any) {
 	}
 	if c.Op == "put" && c.Tuple != "" {
 		c.Key = nokv.MustPack(c.Tuple, 1)
+	}
+	if c.High {
+		c.Key, c.End = "\xff"+c.Key, "\xff\xff"
 	}
 	if tx != nil {
 		return c.inTransaction(tx)
@@ -170,6 +173,14 @@ func (c command) change(ctx context.Context) any {
 		return "ok"
 	case "put":
 		return ok(db.Put(ctx, c.Key, c.value(), c.ttl()...))
+	case "view":
+		if c.Tuple != "" {
+			c.Key = nokv.MustPack(c.Tuple)
+		}
+		db = db.WithPrefix(c.Key)
+		return "ok"
+	case "baretimeout":
+		return must(nokv.Connect(ctx, c.Address, nokv.Config{Timeout: 30}))
 	case "barettl":
 		return ok(db.Put(ctx, "a", nil, 60))
 	case "delete":
@@ -308,6 +319,8 @@ func parts(typed []any) (all []any) {
 		switch each.([]any)[0] {
 		case "bytes":
 			part = must(hex.DecodeString(part.(string)))
+		case "cut":
+			part = part.(string)[:2]
 		case "int":
 			part = must(strconv.ParseInt(part.(string), 10, 64))
 		case "float":

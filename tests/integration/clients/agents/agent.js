@@ -9,7 +9,7 @@ const show = (value) => (value?.length > 100_000 ? `${value.length}B` : String(v
 const pair = ({ key, value }) => `${key}=${show(value)}`;
 const bytes = (hex) => Buffer.from(hex, "hex");
 const PARTS = {
-  null: () => null, bytes, string: String, int: BigInt, bool: Boolean,
+  null: () => null, bytes, string: String, int: BigInt, bool: Boolean, cut: (text) => text.slice(0, 1),
   float: (text) => new nokv.Float(Number(text)),
   tuple: (parts) => parts.map(([kind, text]) => PARTS[kind](text)),
 };
@@ -34,12 +34,14 @@ async function work(key, number) {
 }
 
 async function execute(c, tx) {
-  const { op, key, user, password, start, end, limit, reverse, times = 1 } = c;
-  const options = { timeoutMs: c.timeout, ttlMs: c.ttl, signal: c.cancel && AbortSignal.timeout(c.cancel) };
+  const { op, user, password, limit, reverse, times = 1 } = c;
+  const key = c.high ? Buffer.from(`\xff${c.key ?? ""}`, "latin1") : c.key;
+  const options = { timeoutMs: c.timeout, signal: c.cancel && AbortSignal.timeout(c.cancel) };
+  const withTtl = { ...options, ttlMs: c.ttl };
   const at = c.time ? new Date(c.time) : BigInt(c.at ?? 0);
   const on = at ? await db.snapshot(at) : (tx ?? db);
   const value = c.value?.repeat(times) ?? null;
-  const range = { prefix: c.tuple ? [c.tuple] : c.prefix, start, end };
+  const range = { prefix: c.tuple ? [c.tuple] : c.prefix ?? "", start: c.start ?? "", end: c.high ? bytes("ffff") : c.end ?? "" };
   switch (op) {
     case "connect": {
       const read = (file) => file && readFileSync(file);
@@ -50,6 +52,7 @@ async function execute(c, tx) {
     }
     case "pack": return nokv.pack(PARTS.tuple(c.parts)).toString("hex");
     case "repack": return nokv.pack(nokv.unpack(bytes(key))).toString("hex");
+    case "view": return void (db = db.withPrefix(c.packed ? nokv.pack([c.tuple]) : key ?? [c.tuple]));
     case "get": return show(await on.get(key, options));
     case "version": return (await on.getEntry(key)).version;
     case "expires": return (await on.getEntry(key)).expiresAt !== undefined;
@@ -63,12 +66,12 @@ async function execute(c, tx) {
       }
       return op === "scan" ? shown.join(" ") : count;
     }
-    case "put": return on.put(c.tuple ? [c.tuple, 1] : key, value, options);
+    case "put": return on.put(c.tuple ? [c.tuple, 1] : key, value, tx ? { ttlMs: c.ttl } : withTtl);
     case "fill": return void Array.from({ length: c.count }, (_, number) => tx.put(key + number, value));
     case "delete": return on.delete(key);
     case "clear": return on.deleteRange(range);
     case "add": return db.add(key, c.count, options);
-    case "cas": return db.compareAndSet(key, BigInt(c.version), value, options);
+    case "cas": return db.compareAndSet(key, BigInt(c.version), value, withTtl);
     case "snapshot": return (await db.snapshot()).version;
     case "keep": return on.keep(c.ttl);
     case "run": return db.run(serve, { ...options, serializable: !c.unchecked });
@@ -80,7 +83,7 @@ async function execute(c, tx) {
       const { version, changes } = (await commits.next()).value;
       return [version, ...changes.map((each) => pair(c.previous ? { ...each, value: each.previous } : each))].join(" ");
     }
-    case "lock": return (lock = await db.lock(key, options)).token;
+    case "lock": return (lock = await db.lock(key, withTtl)).token;
     case "held": return !lock.signal.aborted;
     case "check": return lock.check(tx);
     case "release": return lock.release();

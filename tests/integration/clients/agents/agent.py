@@ -36,7 +36,7 @@ def show(value):
 def part_of(typed):
     kind, text = typed
     return {"null": lambda _: None, "bytes": bytes.fromhex, "string": str, "int": int, "float": float, "bool": bool,
-            "tuple": lambda parts: tuple(map(part_of, parts))}[kind](text)
+            "cut": lambda _: "\ud83d", "tuple": lambda parts: tuple(map(part_of, parts))}[kind](text)
 
 
 class Agent:
@@ -78,9 +78,12 @@ class Agent:
         value = c["value"] * c.get("times", 1) if "value" in c else None
         ttl = {"ttl": datetime.timedelta(milliseconds=c["ttl"])} if "ttl" in c else {}
         span = {name: c[name] for name in ("prefix", "start", "end") if name in c}
+        if "high" in c:
+            key, span = b"\xff" + c.get("key", "").encode(), {"end": b"\xff\xff"}
         if "tuple" in c:
-            span = {"prefix": (c["tuple"],)}
+            key, span = (c["tuple"],), {"prefix": (c["tuple"],)}
         match op:
+            case "view": self.db = db.with_prefix(nokv.pack(key) if "packed" in c else key)
             case "get": return show(await done(on.get(key)))
             case "version": return (await done(on.get_entry(key))).version
             case "expires": return str(bool((await done(on.get_entry(key))).expires_at)).lower()
@@ -95,7 +98,7 @@ class Agent:
                     if op == "scan":
                         shown.append(f"{show(row.key)}={show(row.value)}")
                 return " ".join(shown) if op == "scan" else count
-            case "put": await done(on.put((c["tuple"], 1) if "tuple" in c else key, value, **ttl))
+            case "put": await done(on.put((*key, 1) if "tuple" in c else key, value, **ttl))
             case "fill":
                 for number in range(c["count"]):
                     tx.put(f"{key}{number}", value)
