@@ -197,12 +197,10 @@ func (db *DB) DeleteRange(ctx context.Context, r Range) error {
 		for len(keys) < deletedKeysMax && rows.Next() {
 			keys = append(keys, rows.Entry().Key)
 		}
-		err := db.Run(ctx, func(tx *Tx) error {
-			for _, key := range keys {
-				tx.Delete(key)
-			}
+		if rows.Err() != nil {
 			return rows.Err()
-		})
+		}
+		err := db.Run(ctx, func(tx *Tx) error { return tx.deleteExceptLocks(keys) })
 		if err != nil || len(keys) < deletedKeysMax {
 			return err
 		}

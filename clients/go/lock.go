@@ -3,6 +3,7 @@ package nokv
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -104,6 +105,32 @@ func (l *Lock) Release(ctx context.Context) error {
 	})
 	if errors.Is(err, ErrLockLost) {
 		return nil
+	}
+	return err
+}
+
+// deleteExceptLocks leaves the keys of held locks. Without them, a second client could take such a
+// lock.
+func (tx *Tx) deleteExceptLocks(keys []string) error {
+	var pairs []string
+	for _, key := range keys {
+		if key = tx.prefix + key; strings.HasSuffix(key, leaseKey) || strings.HasSuffix(key, tokenKey) {
+			name := key[:strings.LastIndex(key, "/")]
+			pairs = append(pairs, name+leaseKey, name+tokenKey)
+		}
+	}
+	found, err := tx.read("", pairs...)
+	held := map[string]bool{}
+	for ; len(found) > 0; found = found[2:] {
+		lease, token := found[0], found[1]
+		if !lease.ExpiresAt.IsZero() && token.Value != nil && len(lease.Value)+len(token.Value) == 0 {
+			held[lease.Key], held[token.Key] = true, true
+		}
+	}
+	for _, key := range keys {
+		if !held[tx.prefix+key] {
+			tx.Delete(key)
+		}
 	}
 	return err
 }

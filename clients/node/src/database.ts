@@ -3,7 +3,7 @@ import { createSecureContext } from "node:tls";
 import { Cluster } from "./cluster.js";
 import { invalid, is, unavailable } from "./errors.js";
 import type { Credentials } from "./link.js";
-import { Lock } from "./lock.js";
+import { deleteExceptLocks, Lock } from "./lock.js";
 import { Reader, Snapshot, type Scan } from "./reads.js";
 import { Attempts, Session } from "./session.js";
 import { Transaction } from "./transaction.js";
@@ -148,13 +148,11 @@ export class Database extends Reader {
   async deleteRange(range: Range, options?: CallOptions): Promise<void> {
     // The call DeleteRange can't be repeated: a late first attempt would delete newer keys.
     const scan = { ...spanToDelete(this.session.prefix, range), limit: Infinity, keyOnly: true };
-    const remove = (part: Key[]) =>
-      this.run((tx) => part.forEach((key) => tx.delete(key)), options);
-    const keys: Key[] = [];
-    for await (const { key } of this.rows(this.session.with(options), scan)) {
-      if (keys.push(key) === DELETED_KEYS_MAX) await remove(keys.splice(0));
+    const [session, keys] = [this.session.with(options), [] as Buffer[]];
+    for await (const { key } of this.rows(session, scan)) {
+      if (keys.push(key) === DELETED_KEYS_MAX) await deleteExceptLocks(session, keys.splice(0));
     }
-    await remove(keys);
+    await deleteExceptLocks(session, keys);
   }
 
   /** Returns the database as it is now, or as it was at a version or a time. */

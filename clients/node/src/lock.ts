@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { invalid, is, NokvError, unavailable } from "./errors.js";
 import type { Session } from "./session.js";
 import { Transaction } from "./transaction.js";
-import { checkNoMore, spanOfKey, versionAt, type CallOptions } from "./values.js";
+import { checkNoMore, raw, spanOfKey, versionAt, type CallOptions, type Entry } from "./values.js";
 import { follow } from "./watch.js";
 
 const [LEASE, TOKEN] = ["/lease", "/token"];
@@ -12,6 +12,22 @@ const TTL_MS_MIN = 500;
 const [RENEWED_AT, LOST_AT] = [0.25, 0.9]; // Parts of the ttl. The rest covers late timers and clock drift.
 const LATE_ANSWERS_MAX = 3;
 const TIMER_MS_MAX = 2 ** 30;
+
+/** Leaves the keys of held locks. Without them, a second client could take such a lock. */
+export async function deleteExceptLocks(session: Session, keys: Buffer[]): Promise<void> {
+  const whole = keys.map((key) => session.prefix + raw(key));
+  const pairs = whole
+    .filter((key) => key.endsWith(LEASE) || key.endsWith(TOKEN))
+    .map((key) => [LEASE, TOKEN].map((end) => key.slice(0, key.lastIndexOf("/")) + end));
+  session = session.limited();
+  await Transaction.run(session, async (tx) => {
+    const found = await tx.read(session, pairs.flat());
+    const isHeld = ([lease, token]: (Entry | null)[]) =>
+      lease?.expiresAt && lease.value.length === 0 && token?.value.length === 0;
+    const held = new Set(pairs.filter((_, i) => isHeld(found.slice(2 * i, 2 * i + 2))).flat());
+    for (const [i, key] of keys.entries()) if (!held.has(whole[i])) tx.delete(key);
+  });
+}
 
 /** The time since a lease was requested. The monotonic clock misses a machine's suspension. */
 class Age {

@@ -20,6 +20,19 @@ RENEWED_AT, LOST_AT = 0.25, 0.9  # Parts of the ttl. The rest covers late timers
 LATE_ANSWERS_MAX = 3
 
 
+async def delete_except_locks(tx: Transaction, keys: list[bytes]) -> None:
+    """Leaves the keys of held locks. Without them, a second client could take such a lock."""
+    whole = [tx._key(key) for key in keys]
+    names = list({key[:key.rindex(b"/")] for key in whole if key.endswith((LEASE, TOKEN))})
+    found = await tx._read([name + end for name in names for end in (LEASE, TOKEN)])
+    held = {name + end for name, lease, token in zip(names, found[::2], found[1::2])
+            if lease and token and lease.expires_at and not lease.value and not token.value
+            for end in (LEASE, TOKEN)}
+    for key, whole_key in zip(keys, whole):
+        if whole_key not in held:
+            tx.delete(key)
+
+
 class Age:
     """The time since a lease was requested. The monotonic clock misses a machine's suspension."""
 

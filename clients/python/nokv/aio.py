@@ -17,7 +17,7 @@ from . import txn_pb2 as pb
 from ._cluster import Cluster
 from ._errors import InvalidArgument, Unavailable
 from ._link import Credentials, Tls
-from ._lock import Lock
+from ._lock import Lock, delete_except_locks
 from ._reads import ALL, Reader, Rows, Snapshot
 from ._session import Attempts, Session
 from ._slots import Items, LoopSlot
@@ -93,8 +93,7 @@ class Database(Reader):
         keys: list[bytes] = []
 
         async def delete(tx: Transaction) -> None:
-            for key in keys:
-                tx.delete(key)
+            await delete_except_locks(tx, keys)
 
         # The call DeleteRange can't be repeated: a late first attempt would delete newer keys.
         async with aclosing(Snapshot(self._session)._scan(span, ALL, False, key_only=True)) as rows:

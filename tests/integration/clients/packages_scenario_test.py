@@ -55,7 +55,6 @@ class Tuples(packages.Case):
             agent.expect("INVALID_ARGUMENT: *NaN", "pack", parts=[("float", "NaN")])
             is_python = agent.language in ("python", "asyncio")
             agent.expect("OTHER: *surrogates*" if is_python else "INVALID_ARGUMENT: *Unicode*", "pack", parts=[("cut", "😀")])
-            # A string of Go can hold these bytes, so Unpack returns them.
             agent.expect("INVALID_ARGUMENT: *", "repack", key="02f09f00")
 
 
