@@ -57,6 +57,11 @@ uint32_t TablesEndOf(const ReadState& state) {
   return state.memtable_sets().back()->first_segment();
 }
 
+absl::Status CheckFamily(const ReadState& state, uint16_t family) {
+  if (state.version().family(family) != nullptr) return absl::OkStatus();
+  return InvalidArgumentError("no column family {}", family);
+}
+
 }  // namespace
 
 void ConflictCheck::AddKey(uint16_t family, std::string_view key) {
@@ -76,9 +81,9 @@ void ConflictCheck::SkipTables(const ReadState& state) {
 absl::Status ConflictCheck::SearchTables(const ReadState& state) {
   if (!HasNewTables(state)) return absl::OkStatus();
   const auto search = [&](const auto& read) -> absl::Status {
-    const lsm::Family* const family = state.version().family(read.family);
-    if (family == nullptr) return InvalidArgumentError("no column family {}", read.family);
-    ASSIGN_OR_RETURN(const bool has_changed, HasChanged(*family, read));
+    RETURN_IF_ERROR(CheckFamily(state, read.family));
+    ASSIGN_OR_RETURN(const bool has_changed,
+                     HasChanged(*state.version().family(read.family), read));
     return has_changed ? ConflictError("a key has changed") : absl::OkStatus();
   };
   for (const Key& key : keys_) RETURN_IF_ERROR(search(key));
@@ -154,6 +159,9 @@ bool ConflictCheck::HasChanged(const MemtableSet& memtables) const {
 
 absl::Status ConflictCheck::Check(const ReadState& state) {
   has_new_tables_ = HasNewTables(state);
+  // The drop of a family changes all its keys, but leaves no trace in the memtables.
+  for (const Key& key : keys_) RETURN_IF_ERROR(CheckFamily(state, key.family));
+  for (const CheckedRange& range : ranges_) RETURN_IF_ERROR(CheckFamily(state, range.family));
   if (has_new_tables_) return ConflictError("memtables were flushed");
   for (const std::shared_ptr<MemtableSet>& memtables : state.memtable_sets()) {
     if (HasChanged(*memtables)) return ConflictError("a key has changed");
