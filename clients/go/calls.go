@@ -41,7 +41,7 @@ func (db *DB) call(ctx context.Context, key string, call *pb.Call) (*pb.Reply, e
 	}
 	ctx, cancel := db.limit(ctx)
 	defer cancel()
-	tries := newAttempts(ctx)
+	tries, deadline := newAttempts(ctx), db.setDeadline(ctx, call, needed)
 	l, failure := tries.pick(db.cluster, key)
 	for ; failure == nil; l, failure = tries.pick(db.cluster, key) {
 		var reply *pb.Reply
@@ -51,6 +51,7 @@ func (db *DB) call(ctx context.Context, key string, call *pb.Call) (*pb.Reply, e
 		cancel()
 		if failure == nil {
 			l.served()
+			db.cluster.time.learn(reply)
 			return reply, nil
 		}
 		isInDoubt = isInDoubt || !failure.wasIgnored()
@@ -63,7 +64,8 @@ func (db *DB) call(ctx context.Context, key string, call *pb.Call) (*pb.Reply, e
 			break
 		}
 	}
-	if (call.GetCommit() != nil || call.GetWrite() != nil) && isInDoubt && !failure.settles() {
+	if deadline != 0 && isInDoubt && !failure.settles() {
+		db.outlast(ctx, deadline)
 		return nil, failure.wrap(ErrOutcomeUnknown, "the write may or may not have been done")
 	}
 	return nil, failure
@@ -81,8 +83,15 @@ func (db *DB) write(ctx context.Context, key string, change *pb.WriteRequest) (i
 		}
 		request := &pb.WriteRequest{Key: []byte(key), Change: change.Change, TtlMs: change.TtlMs, Id: id}
 		reply, err := db.call(ctx, key, &pb.Call{Request: &pb.Call_Write{Write: request}})
-		if !errors.Is(err, ErrConflict) { // Otherwise the ID was rolled back.
+		if !errors.Is(err, ErrConflict) {
 			return reply.GetWrite().GetSum(), err
+		}
+		// The ID was rolled back, perhaps for its deadline. New IDs bring the cluster's time.
+		for left := len(db.cluster.writeIDs); left > 0; left-- {
+			select {
+			case <-db.cluster.writeIDs:
+			default:
+			}
 		}
 	}
 }

@@ -29,6 +29,7 @@ type cluster struct {
 	discovers bool
 	writeIDs  chan writeID
 	fetching  sync.Mutex // Held by the caller that refills writeIDs.
+	time      clusterTime
 
 	mu     sync.Mutex
 	id     string

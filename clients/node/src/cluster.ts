@@ -9,10 +9,31 @@ const DIALS_MAX = 3;
 const REDIAL_MS = 200;
 const REDIAL_LEADER_MS = 5000;
 const HINTS_MAX = 16_384;
+const TIME_RATE = 0.99; // The cluster's time runs 1 % slower while it is ahead of PD's clock.
+
+/** A low estimate of the cluster's time, in Unix milliseconds. */
+class Time {
+  #newest = 0n;
+  #arrivedAt = 0;
+
+  learn(timestamp: bigint): void {
+    if (timestamp > this.#newest) [this.#newest, this.#arrivedAt] = [timestamp, performance.now()];
+  }
+
+  /** Whether a timestamp proves it. */
+  hasPassed(ms: bigint): boolean {
+    return this.#newest >> 18n > ms;
+  }
+
+  at(moment: number): bigint {
+    return (this.#newest >> 18n) + BigInt(Math.floor((moment - this.#arrivedAt) * TIME_RATE));
+  }
+}
 
 export class Cluster implements Directory {
   readonly writeIds: { id: bigint; validUntil: number }[] = [];
   isFetchingIds = false;
+  readonly time = new Time();
   readonly #seeds: string[];
   readonly #links = new Map<string, Link>();
   readonly #credentials: Credentials;

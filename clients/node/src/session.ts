@@ -12,6 +12,8 @@ const TURN_MS = 10_000; // A repeated call for a turn loses its place in the que
 const BYTES_PER_MS = 1024;
 const REQUEST_BYTES_MAX = 80 << 20;
 const WRITE_IDS = 256;
+const WRITE_MS_MAX = 60_000; // A later deadline would delay OUTCOME_UNKNOWN.
+const TIME_MS = 250; // The wait for the cluster's time, before the estimate decides.
 const REFUSALS_MAX = 150; // About 30 s. Too many watches must cause an error, not silence.
 
 type Methods = typeof METHODS;
@@ -85,6 +87,10 @@ export class Session {
       );
     }
     let [isLarge, isInDoubt] = [size > CALL_BYTES_MAX, false];
+    if ("deadlineMs" in value) {
+      const latest = performance.now() + size / BYTES_PER_MS + WRITE_MS_MAX;
+      value.deadlineMs = this.cluster.time.at(Math.min(attempts.deadline, latest));
+    }
     try {
       for (;;) {
         const link = await attempts.pick(key);
@@ -98,6 +104,8 @@ export class Session {
           const response = await attempts.wait(link, call, ms);
           if (!response) throw unavailable("the answer is empty");
           link.served();
+          const { startTs, readTs } = response as { startTs?: bigint; readTs?: bigint };
+          this.cluster.time.learn(startTs ?? readTs ?? 0n);
           return response as Response<N>;
         } catch (error) {
           isInDoubt ||= !settles(error) && !wasIgnored(error);
@@ -110,9 +118,19 @@ export class Session {
         }
       }
     } catch (cause) {
-      if ((name !== "commit" && name !== "write") || !isInDoubt || settles(cause)) throw cause;
+      if (!("deadlineMs" in value) || !isInDoubt || settles(cause)) throw cause;
+      if (!is(cause, "CLOSED")) await this.#outlast(value.deadlineMs).catch(() => {});
       const message = `the write may or may not have been done: ${String(cause)}`;
       throw new NokvError("OUTCOME_UNKNOWN", message, reasonOf(cause), { cause });
+    }
+  }
+
+  /** Waits until the stores refuse a write with this deadline. Reads then tell its outcome. */
+  async #outlast(deadlineMs: bigint): Promise<void> {
+    while (!this.cluster.time.hasPassed(deadlineMs)) {
+      const leftMs = Number(deadlineMs + 1n - this.cluster.time.at(performance.now()));
+      if (leftMs > 0) await this.race(leftMs);
+      else await this.but({ deadline: Infinity, timeoutMs: TIME_MS }).now();
     }
   }
 
@@ -124,7 +142,9 @@ export class Session {
         return (await this.call("write", { key: wire(key), change, ttlMs, id }, key, attempts)).sum;
       } catch (error) {
         if (!is(error, "CONFLICT")) throw error;
-        await attempts.pause(error); // The ID was rolled back.
+        // The ID was rolled back, perhaps for its deadline. New IDs bring the cluster's time.
+        this.cluster.writeIds.length = 0;
+        await attempts.pause(error);
       }
     }
   }
@@ -144,6 +164,7 @@ export class Session {
         "",
         attempts,
       );
+      cluster.time.learn(ids[0]);
       cluster.writeIds.push(...ids.slice(1).map((id) => ({ id, validUntil: now + Number(ttlMs) })));
       return ids[0];
     } finally {
@@ -190,19 +211,19 @@ function settles(error: unknown): boolean {
 /** The clock of one operation. Pauses and timeouts grow with the time that it has taken. */
 export class Attempts {
   readonly #began = performance.now();
-  readonly #deadline: number;
+  readonly deadline: number;
   #cause = "no answer";
 
   constructor(
     private readonly session: Session,
     private avoid?: Link,
   ) {
-    this.#deadline = Math.min(session.deadline, this.#began + session.timeoutMs);
+    this.deadline = Math.min(session.deadline, this.#began + session.timeoutMs);
   }
 
   async pick(key: RawKey): Promise<Link> {
     this.session.signal?.throwIfAborted();
-    while (performance.now() < this.#deadline) {
+    while (performance.now() < this.deadline) {
       const found = this.session.cluster.pick(key, this.avoid, this.#began);
       if (typeof found !== "string") return found;
       this.#cause = found || this.#cause;
@@ -214,7 +235,7 @@ export class Attempts {
   patience(extraMs = 0, growth = 0.5): number {
     const now = performance.now();
     const ms = ATTEMPT_MS + extraMs + Math.min(now - this.#began, 120_000) * growth;
-    return Math.max(Math.ceil(Math.min(ms, this.#deadline - now)), 1);
+    return Math.max(Math.ceil(Math.min(ms, this.deadline - now)), 1);
   }
 
   async wait(link: Link, call: Call, ms: number): Promise<Message | undefined> {
@@ -234,14 +255,14 @@ export class Attempts {
   async pause({ code, message, reason }: NokvError, link?: Link): Promise<void> {
     [this.avoid, this.#cause] = [link, link ? `${link.address}: ${message}` : message];
     await this.#sleep();
-    if (performance.now() >= this.#deadline)
+    if (performance.now() >= this.deadline)
       throw new NokvError(code, `timed out: ${this.#cause}`, reason);
   }
 
   #sleep(): Promise<unknown> {
     const now = performance.now();
     const ms = Math.random() * Math.min(2 + (now - this.#began) / 4, 500);
-    return this.session.race(Math.min(ms, this.#deadline - now));
+    return this.session.race(Math.min(ms, this.deadline - now));
   }
 }
 

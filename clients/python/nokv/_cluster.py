@@ -21,6 +21,26 @@ REDIAL_SECONDS = 0.2
 REDIAL_LEADER_SECONDS = 5.0
 HINTS_MAX = 16_384
 RANDOM = random.Random()  # Independent of the program's seed. SystemRandom would release the GIL.
+MS_PER_SECOND = 990  # The cluster's time runs 1 % slower while it is ahead of PD's clock.
+
+
+class Time:
+    """A low estimate of the cluster's time, in Unix milliseconds. Threads may share it."""
+
+    def __init__(self) -> None:
+        self._newest = 0, 0.0  # A timestamp, and when it arrived.
+
+    def learn(self, timestamp: int) -> None:
+        if timestamp > self._newest[0]:
+            self._newest = timestamp, time.monotonic()
+
+    def has_passed(self, ms: int) -> bool:
+        """Whether a timestamp proves it."""
+        return self._newest[0] >> 18 > ms
+
+    def at(self, moment: float) -> int:
+        timestamp, arrived_at = self._newest
+        return (timestamp >> 18) + int((moment - arrived_at) * MS_PER_SECOND)
 
 
 class Cluster:
@@ -40,6 +60,7 @@ class Cluster:
         self._is_closed = False
         self.write_ids: collections.deque[tuple[int, float]] = collections.deque(maxlen=1024)
         self.is_fetching_ids = False
+        self.time = Time()
         self.pausing: set[Slot] = set()  # One for each thread that waits to repeat a call.
         with _lock:
             _fork.choose_poller()

@@ -15,7 +15,7 @@ class Error(Exception):
 
 
 class OutcomeUnknown(Error):
-    """The write may have been done, or still may be. Read the keys to find out."""
+    """The write may have been done, but can't be done later. Read the keys to find out."""
 
 
 class Unavailable(Error):

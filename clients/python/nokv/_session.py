@@ -10,8 +10,8 @@ from typing import Any
 
 from . import txn_pb2 as pb
 from ._cluster import RANDOM, Cluster
-from ._errors import (Conflict, Error, OutcomeUnknown, PermissionDenied, SnapshotTooOld, TooLarge,
-                      Unauthenticated, Unavailable)
+from ._errors import (Closed, Conflict, Error, OutcomeUnknown, PermissionDenied, SnapshotTooOld,
+                      TooLarge, Unauthenticated, Unavailable)
 from ._link import ATTEMPT_SECONDS, CALL_BYTES_MAX, END_OF_STREAM, Link, OwnCall
 from ._slots import FEW_THREADS, STEP_SECONDS, Slot, ThreadSlot, block
 from ._values import Entry, expiry
@@ -20,6 +20,9 @@ TURN_SECONDS = 10.0  # A repeated call for a turn loses its place in the queue.
 BYTES_PER_SECOND = 1 << 20
 REQUEST_BYTES_MAX = 80 << 20
 WRITE_IDS = 256
+WRITE_SECONDS_MAX = 60.0  # A later deadline would delay OutcomeUnknown.
+TIME_SECONDS = 0.25  # The wait for the cluster's time, before the estimate decides.
+TIMESTAMPS = {"begin": "start_ts", "begin_and_get": "start_ts", "batch_get": "read_ts"}
 REFUSALS_MAX = 150  # About 30 s. Too many watches must cause an error, not silence.
 
 
@@ -51,6 +54,9 @@ class Session:
             raise TooLarge(f"the request has {size} bytes; a transaction can have at most 64 MiB")
         needed = TURN_SECONDS if name == "begin_and_get" else size / BYTES_PER_SECOND
         is_large, is_in_doubt = size > CALL_BYTES_MAX, False
+        if writes := name in ("commit", "write"):
+            request.deadline_ms = self.cluster.time.at(
+                min(attempts.deadline, time.monotonic() + needed + WRITE_SECONDS_MAX))
         try:
             while True:
                 link, slot = await attempts.pick(key), self.slot()
@@ -68,6 +74,8 @@ class Session:
                     finally:
                         forget()
                     link.served()
+                    if name in TIMESTAMPS:
+                        self.cluster.time.learn(getattr(response, TIMESTAMPS[name]))
                     return response
                 except Unavailable as error:
                     is_in_doubt |= error.reason != "BUSY"
@@ -80,10 +88,21 @@ class Session:
                     is_in_doubt |= not error.reason or isinstance(error, SnapshotTooOld)
                     raise
         except Error as error:
-            if name in ("commit", "write") and is_in_doubt and not settles(error):
+            if writes and is_in_doubt and not settles(error):
+                if not isinstance(error, Closed):
+                    await self._outlast(request.deadline_ms)
                 raise OutcomeUnknown(f"the write may or may not have been done: {error}",
                                      error.reason) from error
             raise
+
+    async def _outlast(self, deadline_ms: int) -> None:
+        """Waits until the stores refuse a write with this deadline. Reads then tell its outcome."""
+        with contextlib.suppress(Error):
+            while not self.cluster.time.has_passed(deadline_ms):
+                if (left_ms := deadline_ms + 1 - self.cluster.time.at(time.monotonic())) > 0:
+                    await self.slot().wait(left_ms / 1000)
+                else:
+                    await replace(self, deadline=math.inf, timeout=TIME_SECONDS).now()
 
     async def write(self, request: pb.WriteRequest) -> Any:
         """Writes with an ID, so that a repeat writes nothing."""
@@ -92,7 +111,8 @@ class Session:
             request.id = await self._write_id(attempts)
             try:
                 return await self.call("write", request, request.key, attempts)
-            except Conflict as error:  # The ID was rolled back.
+            except Conflict as error:  # The ID was rolled back, perhaps for its deadline.
+                self.cluster.write_ids.clear()  # New IDs bring the cluster's time.
                 await attempts.pause(error)
 
     async def _write_id(self, attempts: "Attempts") -> int:
@@ -110,6 +130,7 @@ class Session:
         finally:
             if refills:
                 cluster.is_fetching_ids = False
+        cluster.time.learn(got.ids[0])
         valid_until = now + got.ttl_ms / 1000
         cluster.write_ids.extend([(number, valid_until) for number in got.ids[1:]])
         return int(got.ids[0])
@@ -134,12 +155,12 @@ class Attempts:
 
     def __init__(self, session: Session) -> None:
         self._session, self._began = session, time.monotonic()
-        self._deadline = min(session.deadline, self._began + session.timeout)
-        self._cause = "" if self._began < self._deadline else "earlier work has used up the time"
+        self.deadline = min(session.deadline, self._began + session.timeout)
+        self._cause = "" if self._began < self.deadline else "earlier work has used up the time"
         self.avoid: Link | None = None
 
     async def pick(self, key: bytes) -> Link:
-        while time.monotonic() < self._deadline:
+        while time.monotonic() < self.deadline:
             try:
                 return self._session.cluster.pick(key, self.avoid, self._began)
             except Unavailable as error:
@@ -150,7 +171,7 @@ class Attempts:
     def patience(self, extra: float = 0, growth: float = 0.5) -> float:
         now = time.monotonic()
         seconds = ATTEMPT_SECONDS + extra + min(now - self._began, 120) * growth
-        return max(min(seconds, self._deadline - now), 0.001)
+        return max(min(seconds, self.deadline - now), 0.001)
 
     async def wait(self, link: Link, slot: Slot, seconds: float) -> Any:
         sent_at = time.monotonic()
@@ -167,7 +188,7 @@ class Attempts:
         """Waits before the next attempt. Raises if there is no time for one."""
         self.avoid, self._cause = link, f"{link.address}: {error}" if link else str(error)
         await self._sleep()
-        if time.monotonic() >= self._deadline:
+        if time.monotonic() >= self.deadline:
             raise type(error)(f"timed out: {self._cause}", error.reason) from None
 
     async def _sleep(self) -> None:
@@ -179,8 +200,8 @@ class Attempts:
                 pausing.add(slot)
                 crowd = max(len(pausing) - FEW_THREADS, 0)
                 # The other half of the time is for another attempt.
-                seconds += min(crowd * STEP_SECONDS, (self._deadline - self._began) / 2)
-            await slot.wait(min(seconds, self._deadline - now))
+                seconds += min(crowd * STEP_SECONDS, (self.deadline - self._began) / 2)
+            await slot.wait(min(seconds, self.deadline - now))
         finally:
             pausing.discard(slot)
 

@@ -77,6 +77,8 @@ class Scenarios(packages.Case):
                 match call.split():
                     case ["proxy", "calm"]: proxy.loss = 0
                     case ["proxy", "plan", *words]: proxy.plan(*words)
+                    case ["proxy", "hold"]: proxy.hold()
+                    case ["proxy", "release"]: proxy.release()
                     case ["proxy", "saw", kind]: self.wait_for(line, lambda: proxy.seen[kind])
                     case [who, op, *words, "&"]: agents[who].send(op, **arguments_of(words))
                     case [who, op, *words] if wanted.startswith("eventually "):

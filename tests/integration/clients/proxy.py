@@ -16,6 +16,7 @@ sys.path.insert(0, str(ROOT / "clients/python"))
 from nokv import txn_pb2 as pb  # noqa: E402
 
 OPTIONS = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0), ("grpc.so_reuseport", 0)]
+WRITES = ("commit", "write")
 REFUSALS = {"NOT_PERMITTED": grpc.StatusCode.PERMISSION_DENIED, "BUSY": grpc.StatusCode.RESOURCE_EXHAUSTED,
             "OUTCOME_FORGOTTEN": grpc.StatusCode.FAILED_PRECONDITION, "UNIMPLEMENTED": grpc.StatusCode.UNIMPLEMENTED}
 
@@ -47,6 +48,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.address = f"127.0.0.1:{self.server.add_insecure_port('127.0.0.1:0')}"
         self.advertised, self.loss = advertised or [self.address], loss
         self.plans, self.seen = {}, collections.Counter()
+        self.held = None  # A list while requests that write are held back.
         self.server.start()
 
     def __enter__(self):
@@ -62,6 +64,26 @@ class Proxy(grpc.GenericRpcHandler):
         a key of REFUSALS. The last one stays. Without any, fates are random again."""
         self.plans[kind] = itertools.chain(fates, itertools.cycle(fates[-1:]))
 
+    def hold(self):
+        """Keeps the calls that write, as a congested network does."""
+        self.held = []
+
+    def release(self):
+        """Delivers the first call that was kept, and waits for the store's answer."""
+        late, self.held = self.held[0], None
+        send = self.channels[0].stream_stream("/nokv.txn.v1.Transactions/Multiplex")
+        answered = threading.Event()
+        requests = itertools.chain([pb.MultiplexRequest(calls=[late]).SerializeToString()], iter(answered.wait, True))
+        next(send(requests))
+        answered.set()
+
+    def without_held(self, data):
+        if (held := self.held) is None:
+            return data
+        calls = pb.MultiplexRequest.FromString(data).calls
+        held += [call for call in calls if call.WhichOneof("request") in WRITES]
+        return pb.MultiplexRequest(calls=[call for call in calls if call not in held]).SerializeToString()
+
     def fate(self, kind, context):
         self.seen[kind] += 1
         if random.random() < self.loss:
@@ -76,7 +98,7 @@ class Proxy(grpc.GenericRpcHandler):
 
         def relay(requests, context):
             call = random.choice(self.channels).stream_stream(details.method)(
-                until_cancelled(requests) if method == "Multiplex" else iter([next(requests)]))
+                map(self.without_held, until_cancelled(requests)) if method == "Multiplex" else iter([next(requests)]))
             context.add_callback(call.cancel)
             try:
                 for response in map(getattr(pb, method + "Response").FromString, call):
