@@ -23,10 +23,11 @@ std::string BoundAfter(std::string_view key) {
 
 class PagedIterator final : public Iterator {
  public:
-  PagedIterator(const ScanOptions& options, PageReader read)
+  PagedIterator(const ScanOptions& options, PageReader read, PassedRange note)
       : bounds_(OverlapOf(PrefixRange(options.prefix),
                           {.start = options.lower_bound, .end = options.upper_bound})),
         read_(std::move(read)),
+        note_(std::move(note)),
         request_{.is_keys_only = options.keys_only} {}
 
   bool Valid() const override { return row_ < page_.rows.size(); }
@@ -59,18 +60,30 @@ class PagedIterator final : public Iterator {
 
  private:
   void Begin(const RangeRequest& wanted) {
-    const KeyRange range = OverlapOf(bounds_, {.start = wanted.start, .end = wanted.end});
-    request_ = {.start = range.start,
-                .end = range.end,
+    sought_ = OverlapOf(bounds_, {.start = wanted.start, .end = wanted.end});
+    request_ = {.start = sought_.start,
+                .end = sought_.end,
                 .is_reverse = wanted.is_reverse,
                 .is_keys_only = request_.is_keys_only,
                 .rows_max = kFirstPageRows};
     Load();
+    NotePassed();
   }
 
   void Advance() {
     ++row_;
     if (!Valid() && page_.resume) Load();
+    NotePassed();
+  }
+
+  // Rows that were only read ahead don't count. Otherwise the head of a queue would conflict with
+  // its tail.
+  void NotePassed() const {
+    if (note_ == nullptr || !status_.ok()) return;
+    KeyRange passed = sought_;
+    if (Valid() && request_.is_reverse) passed.start = key();
+    if (Valid() && !request_.is_reverse) passed.end = BoundAfter(key());
+    note_(std::move(passed));
   }
 
   void Load() {
@@ -86,6 +99,8 @@ class PagedIterator final : public Iterator {
 
   const KeyRange bounds_;
   const PageReader read_;
+  const PassedRange note_;
+  KeyRange sought_;       // From the last seek to the bound.
   RangeRequest request_;  // For the next page.
   ScanPage page_;
   size_t row_ = 0;
@@ -94,8 +109,15 @@ class PagedIterator final : public Iterator {
 
 }  // namespace
 
-std::unique_ptr<Iterator> NewPagedIterator(const ScanOptions& options, PageReader read) {
-  return std::make_unique<PagedIterator>(options, std::move(read));
+std::unique_ptr<Iterator> NewPagedIterator(const ScanOptions& options, PageReader read,
+                                           PassedRange note) {
+  return std::make_unique<PagedIterator>(options, std::move(read), std::move(note));
+}
+
+KeyRange RangeOf(const RangeRequest& request, const ScanPage& page) {
+  KeyRange range{.start = request.start, .end = request.end};
+  if (page.resume) (request.is_reverse ? range.start : range.end) = *page.resume;
+  return range;
 }
 
 ScanRequest ScanOf(const RangeRequest& request, mvcc::Timestamp at, absl::Duration timeout) {

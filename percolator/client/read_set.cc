@@ -5,6 +5,14 @@
 #include <utility>
 
 namespace nokv::client {
+namespace {
+
+bool Covers(const KeyRange& outer, const KeyRange& inner) {
+  return outer.start <= inner.start &&
+         (outer.end.empty() || (!inner.end.empty() && inner.end <= outer.end));
+}
+
+}  // namespace
 
 void ReadSet::AddKey(std::string_view key, bool has_expiry) {
   keys_.emplace(key, has_expiry);
@@ -12,6 +20,8 @@ void ReadSet::AddKey(std::string_view key, bool has_expiry) {
 }
 
 void ReadSet::AddRange(KeyRange range) {
+  // An iterator extends its range at each step.
+  if (!ranges_.empty() && Covers(range, ranges_.back())) ranges_.pop_back();
   ranges_.push_back(std::move(range));
   Shrink();
 }

@@ -37,6 +37,7 @@ absl::StatusOr<std::vector<std::optional<std::string>>> Transaction::BatchGet(
 
 absl::StatusOr<RangePage> Transaction::Scan(const RangeRequest& request) {
   ASSIGN_OR_RETURN(ScanPage found, state_->Scan(request));
+  state_->NoteRange(RangeOf(request, found));
   RangePage page{.rows = {}, .resume = std::move(found.resume)};
   page.rows.reserve(found.rows.size());
   for (Row& row : found.rows) {
@@ -47,7 +48,8 @@ absl::StatusOr<RangePage> Transaction::Scan(const RangeRequest& request) {
 
 std::unique_ptr<Iterator> Transaction::NewIterator(const ScanOptions& options) {
   return NewPagedIterator(
-      options, [state = state_](const RangeRequest& request) { return state->Scan(request); });
+      options, [state = state_](const RangeRequest& request) { return state->Scan(request); },
+      std::bind_front(&State::NoteRange, state_));
 }
 
 absl::StatusOr<uint64_t> Transaction::Count(const KeyRange& range) {

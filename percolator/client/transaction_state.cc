@@ -133,7 +133,7 @@ absl::StatusOr<std::vector<std::optional<std::string>>> Transaction::State::Batc
 
 void Transaction::State::NoteRead(std::string_view key, const std::optional<Value>& value) {
   if (footprint != nullptr) footprint->NoteRead(key);
-  if (is_serializable()) reads_.AddKey(key, value && value->expiry_ms != 0);
+  if (checks_reads()) reads_.AddKey(key, value && value->expiry_ms != 0);
 }
 
 absl::StatusOr<ScanPage> Transaction::State::Scan(const RangeRequest& request) {
@@ -145,14 +145,16 @@ absl::StatusOr<ScanPage> Transaction::State::Scan(const RangeRequest& request) {
                    }));
   writes.Merge(scan, found);
   const KeyRange asked{.start = request.start, .end = request.end};
-  KeyRange read = asked;
-  if (found.resume) (request.is_reverse ? read.start : read.end) = *found.resume;
+  const KeyRange read = RangeOf(request, found);
   if (IsEmptyRange(read)) return found;
   // The next attempt may find its rows further on. But a turn without a bound would stop everybody.
   const bool is_open = (request.is_reverse ? asked.start : asked.end).empty();
   if (footprint != nullptr) footprint->NoteScan(is_open ? read : asked);
-  if (is_serializable()) reads_.AddRange(std::move(read));
   return found;
+}
+
+void Transaction::State::NoteRange(KeyRange range) {
+  if (checks_reads() && !IsEmptyRange(range)) reads_.AddRange(std::move(range));
 }
 
 absl::StatusOr<uint64_t> Transaction::State::DeleteRange(const KeyRange& range, Iterator& rows) {

@@ -46,7 +46,9 @@ class Transaction::State {
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key);
   absl::StatusOr<std::vector<std::optional<std::string>>> BatchGet(std::vector<std::string> keys);
+  // The caller passes the part of the page that it uses to NoteRange().
   absl::StatusOr<ScanPage> Scan(const RangeRequest& request);
+  void NoteRange(KeyRange range);
   absl::StatusOr<uint64_t> DeleteRange(const KeyRange& range, Iterator& rows);
   absl::Status LockForUpdate(const std::vector<std::string>& keys);
 
@@ -79,7 +81,9 @@ class Transaction::State {
   void GiveTurnsBack();
   absl::Duration TimeLeft() const;
 
-  bool is_serializable() const { return options_.isolation == Isolation::kSerializable; }
+  bool checks_reads() const {
+    return options_.isolation == Isolation::kSerializable && !options_.read_at;
+  }
 
   Client& client_;
   Executor& executor_;

@@ -41,7 +41,7 @@ TEST_CASE("a transaction reads one snapshot and its own writes", "[client][txn]"
   Shop f;
   f.Put("a", "1");
   f.Put("m", "2");
-  Transaction transaction = f.Begin();
+  Transaction transaction = f.Begin({.isolation = Isolation::kSnapshot});
   REQUIRE(transaction.start() == mvcc::Timestamp());
   REQUIRE(f.Show(transaction.Get("a")) == "1");
   f.Put("m", "newer");
@@ -268,6 +268,22 @@ TEST_CASE("by default a transaction notices what others did to its reads", "[cli
   REQUIRE_OK(transaction.Put("z", "1"));
   REQUIRE(absl::IsAborted(transaction.Commit().status()) == is_strict);
   REQUIRE(f.Get("z") == (is_strict ? "(absent)" : "1"));
+}
+
+TEST_CASE("an iterator conflicts only with the keys that it has passed", "[client][txn]") {
+  Shop f;
+  for (const char* key : {"j2", "j4", "j6"}) f.Put(key, "1");
+  Transaction transaction = f.Begin();
+  const bool is_reverse = GENERATE(false, true);
+  const int steps = GENERATE(1, 3);
+  const std::unique_ptr<Iterator> rows = transaction.NewIterator({.prefix = "j"});
+  is_reverse ? rows->SeekToLast() : rows->SeekToFirst();
+  for (int i = 0; i < steps; ++i) is_reverse ? rows->Prev() : rows->Next();
+  const std::string changed = GENERATE("j1", "j4", "j7");
+  f.Put(changed, "2");
+  REQUIRE_OK(transaction.Put("z", "1"));
+  const bool is_passed = steps == 3 || changed != (is_reverse ? "j1" : "j7");
+  REQUIRE(absl::IsAborted(transaction.Commit().status()) == is_passed);
 }
 
 TEST_CASE("a function runs again after a conflict, and never after an undetermined outcome",
