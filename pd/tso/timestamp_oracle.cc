@@ -48,25 +48,27 @@ bool TimestampOracle::has_begun() {
   return followed_.has_begun();
 }
 
-absl::StatusOr<TimestampOracle::Answer> TimestampOracle::Next(uint64_t count) {
+absl::StatusOr<TimestampOracle::Answer> TimestampOracle::Next(uint64_t count, uint64_t now_ms_max) {
   MutexLock lock(mutex_);
   // Read the clock under the lock. Otherwise the time could be older than that of another call.
   if (!followed_.has_begun()) followed_.NoteAsked(MonotonicMs());
   ASSIGN_OR_RETURN(const uint64_t now_ms, TrustedMsLocked());
-  return allocator_.Take(count, now_ms);
+  return allocator_.Take(count, std::min(now_ms, now_ms_max));
 }
 
 absl::StatusOr<TimestampRange> TimestampOracle::Take(uint64_t count) {
   // Try again after each save, because other callers may already have used up the new window.
-  for (;;) {
-    ASSIGN_OR_RETURN(const Answer answer, Next(count));
+  for (uint64_t now_ms_max = UINT64_MAX;;) {
+    ASSIGN_OR_RETURN(const Answer answer, Next(count, now_ms_max));
     if (const auto* range = std::get_if<TimestampRange>(&answer)) return *range;
-    RETURN_IF_ERROR(SaveMark(std::get<MarkNeeded>(answer).high_water_ms));
+    const uint64_t high_water_ms = std::get<MarkNeeded>(answer).high_water_ms;
+    RETURN_IF_ERROR(SaveMark(high_water_ms));
+    now_ms_max = high_water_ms - 1;  // A slow save may have taken longer than the window.
   }
 }
 
 absl::StatusOr<std::optional<TimestampRange>> TimestampOracle::TryTake(uint64_t count) {
-  ASSIGN_OR_RETURN(const Answer answer, Next(count));
+  ASSIGN_OR_RETURN(const Answer answer, Next(count, UINT64_MAX));
   const auto* const range = std::get_if<TimestampRange>(&answer);
   return range == nullptr ? std::nullopt : std::optional(*range);
 }

@@ -67,7 +67,7 @@ class TimestampOracle {
 
   absl::StatusOr<uint64_t> TrustedMsLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t NowMsLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  absl::StatusOr<Answer> Next(uint64_t count);
+  absl::StatusOr<Answer> Next(uint64_t count, uint64_t now_ms_max);
   absl::Status SaveMark(uint64_t high_water_ms);
 
   Clock& clock_;

@@ -61,6 +61,18 @@ TEST_CASE("a window that could not be saved gives no timestamps", "[pd][tso]") {
   REQUIRE(oracle.Take(1).ok());
 }
 
+TEST_CASE("a disk that is slower than the window still gives timestamps", "[pd][tso]") {
+  ManualClock clock;
+  int saves = 0;
+  const auto save = [&](uint64_t) {
+    clock.Advance(absl::Seconds(2));
+    return ++saves < 10 ? absl::OkStatus() : absl::UnavailableError("too many saves");
+  };
+  TimestampOracle oracle({}, 0, save, clock);
+  REQUIRE(oracle.Take(1).ok());
+  REQUIRE(saves == 1);
+}
+
 TEST_CASE("who must not wait gets nothing when a window has to be saved", "[pd][tso]") {
   ManualClock clock;
   int saves = 0;
