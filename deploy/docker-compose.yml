@@ -123,7 +123,7 @@ services:
   # nokv-redis:6380 and nokv-redis2:6380 instead. The sentinels, on ports 26379 and 26380, have no password.
   #
   # For clients of Redis Cluster, set NOKV_GATEWAY_OPTIONS=--cluster-mode in the environment or in
-  # .env. It is not the default, because other clients then get only half of the keys from SCAN.
+  # .env. It is not the default, because other clients may then get no keys from SCAN.
   nokv-redis:
     <<: *after-init
     command: >

@@ -135,8 +135,8 @@ void DescribeDiscovery(CLI::App& app, Words& words) {
       ->check(CLI::Range(1, UINT16_MAX))
       ->needs(replica);
   app.add_flag("--cluster-mode", words.is_in_cluster_mode,
-               "Appear as a node of Redis Cluster. SCAN, KEYS and DBSIZE then may see only the "
-               "slots of this gateway");
+               "Appear as a node of Redis Cluster. Clients must then send SCAN, KEYS and DBSIZE "
+               "to each gateway");
 }
 
 void DescribeLimit(CLI::App& app, Words& words) {

@@ -31,9 +31,7 @@ void Outbox::Drop(uint64_t run) {
 }
 
 bool Outbox::HasNews(uint64_t batch) const {
-  return std::ranges::any_of(messages_, [batch](const Sent& sent) {
-    return sent.batch == batch && sent.message.kind != Topic::kReadKey;
-  });
+  return std::ranges::any_of(messages_, [batch](const Sent& sent) { return sent.batch == batch; });
 }
 
 std::vector<Message> Outbox::Take(uint64_t batch) {

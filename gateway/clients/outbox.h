@@ -66,7 +66,7 @@ class Outbox {
 
   bool empty() const { return messages_.empty() && first_.empty(); }
 
-  // True if the batch has changed a tracked key, or has a message for subscribers.
+  // True if the batch has read or changed a tracked key, or has a message for subscribers.
   bool HasNews(uint64_t batch) const;
 
   // Returns the memory for the messages of commands.

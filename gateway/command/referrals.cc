@@ -34,6 +34,14 @@ bool Refer(Call& call, const Shard& shard, int slot) {
   return is_news;
 }
 
+// True if the pattern has a hash tag without wildcards.
+bool HasFixedTag(std::string_view pattern) {
+  const size_t open = pattern.find('{');
+  if (open == std::string_view::npos) return false;
+  const size_t end = pattern.find_first_of("}*?[\\", open);
+  return end != std::string_view::npos && pattern[end] == '}' && end > open + 1;
+}
+
 }  // namespace
 
 std::string HostFor(const Call& call, const GatewayCard& gateway) {
@@ -65,9 +73,13 @@ void NoteLayoutIsShown(Host& host) {
   host.peers.seniority.NoteShown(AddressesWithSlots(host.membership));
 }
 
-bool ListsKeys(const Host& host) {
-  if (!host.is_in_cluster_mode()) return true;
+bool ListsKeys(const Call& call, std::string_view pattern) {
+  const Host& host = call.host;
+  if (!host.is_in_cluster_mode() || call.is_executed) return true;
   const GatewayMembership& membership = host.membership;
+  if (HasFixedTag(pattern)) {
+    return membership.ShardOf(backend::SlotOf(pattern)).gateway.HasAddressOf(membership.own());
+  }
   const size_t senior = host.peers.seniority.FindSenior(AddressesWithSlots(membership));
   return membership.shards()[senior].gateway.HasAddressOf(membership.own());
 }

@@ -8,6 +8,9 @@
 // ones it has. So the gateways can't divide the keys. The one at the longest-known address
 // (host/seniority.h) lists and counts all of them, and the others none.
 //
+// A client sends a script, a block or a pattern with a hash tag to one gateway, which it chooses by
+// a slot. So scripts and blocks see all keys everywhere, and the slot's owner serves the pattern.
+//
 // Thread-safety: as Call.
 #pragma once
 
@@ -17,6 +20,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace nokv::command {
 
@@ -34,6 +38,6 @@ Seniority::Addresses AddressesWithSlots(const GatewayMembership& membership);
 void NoteLayoutIsShown(Host& host);
 
 // True if SCAN, KEYS and DBSIZE see the keys at this gateway.
-bool ListsKeys(const Host& host);
+bool ListsKeys(const Call& call, std::string_view pattern = {});
 
 }  // namespace nokv::command

@@ -57,6 +57,13 @@ void ClientBatch::FailPublishing(const absl::Status& cause) {
   }
 }
 
+void ClientBatch::MoveReplies(size_t offset, size_t bytes) {
+  for (Entry& entry : entries_) {
+    if (entry.has_run && entry.reply_offset >= offset) entry.reply_offset += bytes;
+  }
+  if (final_bytes_ > offset) final_bytes_ += bytes;
+}
+
 // Adds the command to SLOWLOG and LATENCY if it was slow. SLOWLOG also gets the slow commands that
 // EXEC or a script has run. EXEC itself is never in SLOWLOG.
 void ClientBatch::NoteSlow(const Entry& entry) {

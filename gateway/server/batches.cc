@@ -113,7 +113,9 @@ void Server::ReceiveTogether(std::span<const uint64_t> clients) {
 void Server::Collect(uint64_t id, Connection& connection, OpenBatch& batch) {
   command::Session& session = connection.session();
   session.active_ms = last_upkeep_ms_;
-  connection.is_in_batch = true;
+  connection.batch = &batch;
+  connection.released_bytes = session.output.size();
+  connection.took_pushes = session.protocol == resp::Protocol::kResp3 || session.is_subscriber;
   batch.clients.push_back(id);
   batch.commands.NoteWaiting(connection.waiting_since_nanos);
   std::vector<std::string_view>* const words = batch.commands.words();
@@ -192,7 +194,8 @@ void Server::FinishConfirmedBatches() {
 }
 
 // A client that gets no reply sends the command again. So replies don't wait for a later command
-// that takes long, unless they would overtake their invalidations and messages.
+// that takes long, unless they would overtake their invalidations and messages, or the tracking of
+// their reads.
 void Server::SendFinalReplies() {
   const uint64_t now_nanos = host_.clock.MonotonicNanos();
   if (now_nanos < final_replies_nanos_ + kLongBatchNanos) return;
@@ -201,7 +204,9 @@ void Server::SendFinalReplies() {
     if (now_nanos < batch->started_nanos + kLongBatchNanos) break;
     if (batch->clients.size() != 1 || batch->request.number != 0) continue;
     if (host_.messages.outbox.HasNews(batch->commands.id())) continue;
-    connections_.at(batch->clients[0])->FlushUpTo(batch->commands.final_bytes());
+    Connection& connection = *connections_.at(batch->clients[0]);
+    connection.released_bytes = std::max(connection.released_bytes, batch->commands.final_bytes());
+    connection.FlushUpTo(connection.released_bytes);
   }
 }
 
@@ -241,7 +246,7 @@ void Server::ReportBatch(OpenBatch& batch, uint64_t now_nanos) {
 void Server::RequeueClients(const OpenBatch& batch, const Wakeups::Woken& woken,
                             uint64_t now_nanos) {
   // A client of this batch may be among the woken ones, and must keep its place.
-  for (const uint64_t id : batch.clients) connections_.at(id)->is_in_batch = false;
+  for (const uint64_t id : batch.clients) connections_.at(id)->batch = nullptr;
   wakeups_.QueueFirst(woken);
   for (const uint64_t id : batch.clients) Settle(now_nanos, id, *connections_.at(id));
   wakeups_.EndHandovers(batch.clients, woken);
@@ -254,6 +259,7 @@ void Server::CloseBatch(OpenBatch& batch) {
   open_bytes_ -= std::exchange(batch.bytes, 0);
   if (batch.poll_group) key_polls_.End(*batch.poll_group);
   batch.poll_group.reset();
+  batch.is_done = false;
   batch.request = {};
   if (!backend_.may_overlap()) arena_.Clear();
   std::unique_ptr<OpenBatch> ended = std::move(*batch.place);
@@ -344,7 +350,7 @@ void Server::FeedMonitors(const OpenBatch& batch) {
       connection.Break(fmt::format("it reads the output of MONITOR too slowly: more than {} bytes",
                                    command::kMonitorBytesMax));
     }
-    if (connection.is_in_batch) continue;  // SendReplies() sends the lines.
+    if (connection.is_in_batch()) continue;  // SendReplies() sends the lines.
     connection.Flush();
     CountHeldBytes(connection);
     if (connection.is_done()) Drop(id, connection);

@@ -84,6 +84,9 @@ class ClientBatch final : public backend::CommandBatch {
   // If the batch has one client: how many bytes of its output won't change any more.
   size_t final_bytes() const { return final_bytes_; }
 
+  // If the batch has one client: notes that `bytes` were inserted into its output at `offset`.
+  void MoveReplies(size_t offset, size_t bytes);
+
   void Clear();
 
   size_t size() const override { return entries_.size(); }

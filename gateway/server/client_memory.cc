@@ -51,7 +51,7 @@ void Server::QueueClientsInTurn() {
   const uint64_t now_nanos = host_.clock.MonotonicNanos();
   const auto traffic = [this](uint64_t id) {
     const Connection& connection = *connections_.at(id);
-    const bool is_busy = connection.is_queued || connection.is_in_batch;
+    const bool is_busy = connection.is_queued || connection.is_in_batch();
     return is_busy ? std::nullopt : std::optional(connection.traffic_bytes());
   };
   for (const uint64_t id : turns_.Advance(now_nanos, traffic)) {
@@ -77,7 +77,7 @@ void Server::LimitHeldBytes() {
   while (held_bytes_ > options_.clients_bytes_max) {
     const auto bytes_of = [](const auto& item) {
       Connection& connection = *item.second;
-      const bool stays = connection.is_in_batch || connection.session().is_protected;
+      const bool stays = connection.is_in_batch() || connection.session().is_protected;
       const size_t bytes = stays ? 0 : connection.counted_bytes;
       return std::pair(!connection.session().is_authenticated && bytes > kUnauthenticatedBytes,
                        bytes);
@@ -106,7 +106,7 @@ void Server::KillIdleClients() {
     if (now_ms <= session.active_ms + host_.config.idle_timeout_ms) continue;
     const bool listens =
         session.is_subscriber || session.is_follower || host_.clients.monitors.contains(id);
-    const bool waits = session.is_asleep || connection->is_in_batch || connection->wants_batch();
+    const bool waits = session.is_asleep || connection->is_in_batch() || connection->wants_batch();
     if (!listens && !waits) host_.clients.killed.push_back(id);
   }
 }

@@ -40,6 +40,8 @@
 
 namespace nokv::server {
 
+struct OpenBatch;
+
 class Connection {
  public:
   Connection(int file_descriptor, const ServerOptions& options, command::Statistics& statistics);
@@ -164,6 +166,8 @@ class Connection {
            (tls_ == nullptr ? 0 : tls_->held_bytes());
   }
 
+  bool is_in_batch() const { return batch != nullptr; }
+
   // The purpose of the turn that the client has or waits for (buffer_turns.h).
   enum class Turn : uint8_t { kNone, kInput, kReply, kSending };
 
@@ -174,7 +178,9 @@ class Connection {
   bool is_follower = false;          // Another gateway, which gets all messages.
   bool is_outsider = false;          // It may stay only while the users protect the port.
   bool shares_processor = false;     // The client needs the processor that the sender would use.
-  bool is_in_batch = false;          // The batch may still change its replies.
+  bool took_pushes = false;          // It expected messages when `batch` began.
+  OpenBatch* batch = nullptr;        // The batch that may still change its replies.
+  size_t released_bytes = 0;         // So much of the output needn't wait for `batch`.
   size_t counted_bytes = 0;          // This connection's share of Server::held_bytes_.
   Turn turn = Turn::kNone;
 

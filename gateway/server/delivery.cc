@@ -41,6 +41,7 @@ std::string Encode(const command::Message& message, const command::Receivers& re
 // sent: a client that has a reply must not find an old value in its cache. The batch's own clients
 // get both together, the reply first, as from Redis.
 void Server::SendNews(OpenBatch& batch) {
+  batch.is_done = true;
   const bool has_subscribed =
       TellFollowers() && std::ranges::any_of(batch.clients, [this](uint64_t id) {
         return connections_.at(id)->session().is_subscriber;
@@ -48,7 +49,8 @@ void Server::SendNews(OpenBatch& batch) {
   if (!read_expiries_.empty()) EndExpiredReads();
   const Shared shared = DeliverMessages(batch.commands.id(), batch.started_nanos);
   if (shared.has_messages || shared.has_changes || has_subscribed) {
-    const Receipts::Request request = RequestReceipts();
+    Receipts::Request request = RequestReceipts();
+    request.began_ms = batch.started_nanos / 1'000'000;
     if (shared.has_messages && !batch.commands.HasPublished()) promised_ = request.number;
     // Without overlapping batches, the loop would read no confirmation meanwhile.
     if (backend_.may_overlap() && !batch.clients.empty()) batch.request = request;
@@ -134,10 +136,30 @@ void Server::Deliver(uint64_t client, std::string_view push) {
   if (!std::exchange(connection.is_reached, true)) reached_.push_back(client);
 }
 
-// If the client is in a batch, its messages are sent with the replies of the batch.
+// Delivers an invalidation ahead of the replies that the client waits for, because the writer gets
+// its reply now. One of these replies may have the old value, so an invalidation must follow them
+// too. TrackRead() sees to that unless their batch is done.
+void Server::DeliverAtOnce(uint64_t client, Connection& connection, std::string push) {
+  OpenBatch* const batch = connection.batch;
+  if (batch == nullptr || !backend_.may_overlap() || !connection.took_pushes) {
+    return Deliver(client, push);
+  }
+  if (batch->is_done) {
+    Deliver(client, push);
+    if (batch->request.number == 0) return;  // The news is that of the client's own batch.
+  }
+  command::Session& session = connection.session();
+  if (session.protocol == resp::Protocol::kResp2) push[0] = '*';
+  session.output.insert(connection.released_bytes, push);
+  batch->commands.MoveReplies(connection.released_bytes, push.size());
+  connection.released_bytes += push.size();
+  if (!std::exchange(connection.is_reached, true)) reached_.push_back(client);
+}
+
+// If the client is in a batch, its other messages are sent with the replies of the batch.
 void Server::SendMessages(uint64_t client, Connection& connection) {
   connection.session().active_ms = polled_nanos_ / 1'000'000;
-  if (!connection.is_in_batch) connection.Flush();
+  connection.is_in_batch() ? connection.FlushUpTo(connection.released_bytes) : connection.Flush();
   LimitSubscriber(client, connection);
   CountHeldBytes(connection);
   DropIfDone(client, connection);

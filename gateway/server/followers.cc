@@ -176,7 +176,7 @@ void Server::SendToFollowers(std::string_view news) {
     // Deliver() skips such a client, so it must not get a request to confirm that.
     if (connection.session().closes_after_reply) continue;
     connection.session().output += news;
-    if (!connection.is_in_batch) connection.Flush();
+    if (!connection.is_in_batch()) connection.Flush();
     // DeliverMessages() disconnects followers that are too slow.
     if (!std::exchange(connection.is_reached, true)) reached_.push_back(client);
   }

@@ -3,6 +3,8 @@
 #include "gateway/resp/writer.h"
 #include "gateway/server/server.h"
 
+#include <utility>
+
 namespace nokv::server {
 
 using command::Topic;
@@ -136,7 +138,7 @@ void Server::Invalidate(uint64_t client, const std::vector<std::string>* keys) {
     writer.Array(keys->size());
     for (const std::string& key : *keys) writer.Bulk(key);
   }
-  Deliver(receiver->first, push);
+  DeliverAtOnce(receiver->first, *receiver->second, std::move(push));
 }
 
 }  // namespace nokv::server

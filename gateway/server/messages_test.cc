@@ -204,6 +204,15 @@ TEST_CASE("a request is confirmed when each live gateway has answered it", "[ser
     receipts.Confirm(kFollower, 2);
     CHECK(receipts.OutcomeOf(receipts.NewRequest(kLateMs), kLateMs) == Outcome::kPending);
   }
+  SECTION("a slow batch stops waiting before its client repeats it, but the next one waits") {
+    Receipts::Request slow = receipts.NewRequest(2400);
+    slow.began_ms = 0;
+    CHECK(receipts.OutcomeOf(slow, 2799) == Outcome::kPending);
+    CHECK(receipts.OutcomeOf(slow, 2800) == Outcome::kInDoubt);
+    CHECK(receipts.OutcomeOf(receipts.NewRequest(2800), 2800) == Outcome::kPending);
+    slow.sent_ms = 5000;
+    CHECK(receipts.OutcomeOf(slow, 5000) == Outcome::kPending);
+  }
   SECTION("it connects again") {
     receipts.AddFollower({.gateway = 2, .client = 8});
     receipts.RemoveFollower(kFollower, 1);

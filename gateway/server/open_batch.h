@@ -26,6 +26,7 @@ struct OpenBatch {
   std::vector<uint64_t> clients = {};
   size_t bytes = 0;  // Size of the commands.
   uint64_t started_nanos = 0;
+  bool is_done = false;            // Its commands have ended, and their reads are being tracked.
   Receipts::Request request = {};  // The replies wait until the other gateways have confirmed it.
   std::optional<size_t> poll_group = {};  // If set, reads this group of keys (key_polls.h).
   std::list<std::unique_ptr<OpenBatch>>::iterator place = {};  // In Server::open_.

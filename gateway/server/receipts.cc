@@ -6,6 +6,17 @@
 #include <utility>
 
 namespace nokv::server {
+namespace {
+
+constexpr uint64_t kRepeatMs = 3000;  // Many clients send a command again after this time.
+constexpr uint64_t kReplyMs = 2800;
+
+// A batch that was not done within kRepeatMs has a more patient client, or none.
+bool MustReply(const Receipts::Request& request, uint64_t now_ms) {
+  return now_ms >= request.began_ms + kReplyMs && request.sent_ms < request.began_ms + kRepeatMs;
+}
+
+}  // namespace
 
 void Receipts::SetAlive(uint64_t gateway, bool is_alive, uint64_t now_ms) {
   gateways_[gateway].is_alive = is_alive;
@@ -51,7 +62,7 @@ Receipts::Outcome Receipts::OutcomeOf(const Request& request, uint64_t now_ms) {
     is_in_doubt |= request.number <= other.lost;
     if (request.number <= other.confirmed || (other.client != 0 && !other.confirms)) continue;
     if (now_ms < std::min(other.late_ms, request.sent_ms + command::kPeersWaitMs)) {
-      return Outcome::kPending;
+      return MustReply(request, now_ms) ? Outcome::kInDoubt : Outcome::kPending;
     }
     other.late_ms = now_ms;
     is_in_doubt = true;

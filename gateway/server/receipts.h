@@ -5,7 +5,8 @@
 // the batch wait until each gateway that is alive has confirmed the request.
 //
 // A gateway is *late* if it has not confirmed, or not followed, for kPeersWaitMs. Nobody waits for
-// it any more until it answers again.
+// it any more until it answers again. A batch also stops waiting before its client would repeat
+// the commands.
 //
 // Thread-safety: none.
 #pragma once
@@ -23,6 +24,7 @@ class Receipts {
   struct Request {
     uint64_t number = 0;  // 0: there is none.
     uint64_t sent_ms = 0;
+    uint64_t began_ms = 0;  // When its batch began.
   };
 
   // The connection through which a gateway follows this one.
@@ -39,7 +41,9 @@ class Receipts {
   void RemoveFollower(const Follower& follower, uint64_t now_ms);
   void Confirm(const Follower& follower, uint64_t count);
 
-  Request NewRequest(uint64_t now_ms) { return {.number = ++requests_, .sent_ms = now_ms}; }
+  Request NewRequest(uint64_t now_ms) {
+    return {.number = ++requests_, .sent_ms = now_ms, .began_ms = now_ms};
+  }
 
   Outcome OutcomeOf(const Request& request, uint64_t now_ms);
 

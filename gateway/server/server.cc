@@ -252,7 +252,7 @@ void Server::HandleEvent(uint64_t id, uint32_t events) {
   if ((events & (EPOLLRDHUP | EPOLLHUP)) != 0) connection.NotePeerClosed();
   if ((events & EPOLLOUT) != 0) connection.NoteWritable();
   if (connection.session().is_blocked() && connection.has_peer_closed()) connection.Break("");
-  if (connection.is_in_batch) return;
+  if (connection.is_in_batch()) return;
   // A client that reads a long reply is not idle.
   if (connection.unsent_bytes() > 0) connection.session().active_ms = polled_nanos_ / 1'000'000;
   connection.Flush();
@@ -280,7 +280,7 @@ void Server::ReadWhileAsleep(uint64_t id, Connection& connection) {
 }
 
 void Server::Queue(uint64_t id, Connection& connection, uint64_t waiting_since_nanos) {
-  if (connection.is_queued || connection.is_in_batch || !connection.wants_batch()) return;
+  if (connection.is_queued || connection.is_in_batch() || !connection.wants_batch()) return;
   if (connection.is_follower || wakeups_.IsDelayed(connection.session())) return;
   connection.is_queued = true;
   connection.waiting_since_nanos = waiting_since_nanos;
@@ -447,7 +447,7 @@ void Server::BeginExports(const OpenBatch& batch) {
 
 // A connection in a batch is dropped when the batch is done.
 void Server::DropIfDone(uint64_t id, Connection& connection) {
-  if (connection.is_done() && !connection.is_in_batch) Drop(id, connection);
+  if (connection.is_done() && !connection.is_in_batch()) Drop(id, connection);
 }
 
 void Server::Drop(uint64_t id, Connection& connection) {

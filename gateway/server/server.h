@@ -159,6 +159,7 @@ class Server {
   Shared DeliverMessages(uint64_t batch = 0, uint64_t since_nanos = 0);
   void DeliverTo(const command::Subscriptions& subscriptions, const command::Message& message);
   void Deliver(uint64_t client, std::string_view push);
+  void DeliverAtOnce(uint64_t client, Connection& connection, std::string push);
   void SendMessages(uint64_t client, Connection& connection);
   void TrackKey(const command::Message& message, uint64_t since_nanos);
   void TrackRead(const command::Message& message, uint64_t since_nanos);

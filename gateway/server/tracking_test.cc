@@ -66,6 +66,21 @@ TEST_CASE("an invalidation has arrived when the reply to the write has", "[serve
   }
 }
 
+TEST_CASE("an invalidation doesn't wait for a slow command of its client", "[server]") {
+  Clients clients("");
+  if (!clients.fixture.backend.overlaps) return;
+  Expect(clients.reader, "GET a", "_\r\n");
+  clients.reader.Send("MGET a stuck\r\n");
+  // The second reply comes from a later round of the loop, so the slow batch has begun by then.
+  for (int i = 0; i < 2; ++i) Expect(clients.writer, "PING", "+PONG\r\n");
+  Expect(clients.writer, "SET a 1", "+OK\r\n");
+  CHECK(clients.reader.ReceiveArrived() == Invalidate({"a"}));
+  // The read has raced with the write, so its result must not stay in the cache.
+  clients.fixture.backend.Release();
+  const std::string rest = "*2\r\n" + Bulk("1") + "_\r\n" + Invalidate({"a"});
+  CHECK(clients.reader.Receive(rest.size()) == rest);
+}
+
 TEST_CASE("a change that fails invalidates nothing", "[server]") {
   Clients clients("");
   Expect(clients.reader, "GET a", "_\r\n");

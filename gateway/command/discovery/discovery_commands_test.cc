@@ -118,6 +118,32 @@ TEST_CASE("only the gateway at the longest-known address lists and counts keys",
   CHECK_THAT(client({"SCAN", "1"}), Catch::Contains("foo"));  // This scan has begun before.
 }
 
+TEST_CASE("scripts and blocks see all keys at each gateway", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  CHECK(client({"SET", "foo", "1"}) == kOk);
+  client.host.peers.seniority.Merge("0 b:2 a:1");
+  if (GENERATE(false, true)) client.host.membership.Leave();
+  CHECK(client({"EVAL", "return #redis.call('KEYS', '*')", "0"}) == ":1\r\n");
+  CHECK(client({"EVAL", "return #redis.call('SCAN', 0)[2]", "0"}) == ":1\r\n");
+  client({"MULTI"});
+  client({"DBSIZE"});
+  CHECK(client({"EXEC"}) == "*1\r\n:1\r\n");
+}
+
+TEST_CASE("the owner of a slot serves the patterns with its hash tag", "[command]") {
+  Client client;
+  AddSecondGateway(client);
+  CHECK(client({"MSET", "{bar}1", "1", "{foo}1", "1"}) == kOk);  // Only bar belongs to a:1.
+  const bool is_senior = GENERATE(false, true);
+  client.host.peers.seniority.Merge(is_senior ? "0 a:1 b:2" : "0 b:2 a:1");
+  CHECK(client({"KEYS", "{bar}*"}) == "*1\r\n$6\r\n{bar}1\r\n");
+  CHECK(client({"KEYS", "{foo}*"}) == "*0\r\n");
+  CHECK(client({"KEYS", "{*}1"}).starts_with(is_senior ? "*2" : "*0"));
+  CHECK(client({"SCAN", "0", "MATCH", "{bar}*"}).ends_with("{bar}1\r\n"));
+  CHECK(client({"SCAN", "0", "MATCH", "{foo}*"}).ends_with("{foo}1\r\n") == is_senior);
+}
+
 TEST_CASE("gateways agree on the order of their addresses, whoever tells whom", "[command]") {
   Seniority first;
   Seniority second;

@@ -21,8 +21,10 @@ namespace {
 constexpr uint64_t kPlacesPerSlot = backend::kPlaces / backend::kSlots;
 
 // Replies with an error and returns false if this gateway has left its slots to others. The client
-// has old slots then, which may lack the gateway that lists the keys.
+// has old slots then, which may lack the gateway that lists the keys. A script or block may have
+// written, so it must not get TRYAGAIN.
 bool CheckHasSlots(Call& call) {
+  if (call.is_executed) return true;
   if (!call.host.is_in_cluster_mode() || call.host.membership.OwnSlots() != SlotRange())
     return true;
   call.reply.Error("TRYAGAIN NoKV: this gateway has no slots any more; read CLUSTER SLOTS again");
@@ -46,8 +48,9 @@ absl::Status Scan(Call& call) {
   if (!options) return absl::OkStatus();
   if (*cursor == 0 && !CheckHasSlots(call)) return absl::OkStatus();
   backend::KeyPage page;
-  // A scan ends where it has begun, even if another gateway lists the keys by now.
-  if (*cursor != 0 || ListsKeys(call.host)) {
+  // A scan ends where it has begun, even if another gateway lists the keys by now. SCAN may
+  // repeat keys, so a hash tag only adds a gateway: a client with old slots may not know that one.
+  if (*cursor != 0 || ListsKeys(call) || ListsKeys(call, options->pattern)) {
     ASSIGN_OR_RETURN(page, call.keyspace.List({.database = call.database,
                                                .cursor = *cursor,
                                                .keys_max = options->elements_max,
@@ -74,7 +77,7 @@ absl::Status Keys(Call& call) {
   };
   if (!CheckHasSlots(call)) return absl::OkStatus();
   backend::KeyPage page;
-  if (ListsKeys(call.host)) {
+  if (ListsKeys(call, call.arguments[1])) {
     ASSIGN_OR_RETURN(
         page, call.keyspace.List({.database = call.database,
                                   .filter = {.matches = matches, .pattern = call.arguments[1]}}));
@@ -87,7 +90,7 @@ absl::Status Keys(Call& call) {
 absl::Status DbSize(Call& call) {
   if (!CheckHasSlots(call)) return absl::OkStatus();
   backend::KeyCounts counts;
-  if (ListsKeys(call.host)) {
+  if (ListsKeys(call)) {
     ASSIGN_OR_RETURN(counts, call.keyspace.Count(call.database));
   }
   call.reply.Integer(static_cast<int64_t>(counts.keys));

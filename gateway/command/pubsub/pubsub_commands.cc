@@ -93,11 +93,14 @@ absl::Status Publish(Call& call, Topic kind) {
     return absl::OkStatus();
   }
   const PeerState& peers = call.host.peers;
-  if (peers.is_joining) {
+  // TRYAGAIN promises that nothing was written, which a script or block can't. Subscribers that
+  // miss its message are disconnected instead.
+  const bool may_refuse = !call.is_executed;
+  if (may_refuse && peers.is_joining) {
     call.reply.Error("TRYAGAIN NoKV: not published: this gateway has not found the others yet");
     return absl::OkStatus();
   }
-  if (!peers.unreached.empty()) {
+  if (may_refuse && !peers.unreached.empty()) {
     call.reply.Error(fmt::format(
         "TRYAGAIN NoKV: not published: the gateway at {} doesn't get the messages of this one; "
         "gateways must reach each other's --addr",

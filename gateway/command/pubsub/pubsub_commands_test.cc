@@ -15,6 +15,16 @@ std::string TakeMessages(Host& host) {
   return lines;
 }
 
+TEST_CASE("a script publishes although another gateway can't be reached", "[command]") {
+  Client client;
+  client.host.peers.token = "token";
+  client.host.peers.unreached = "b:2";
+  CHECK(client({"PUBLISH", "c", "x"}).starts_with("-TRYAGAIN"));
+  CHECK(client({"EVAL", "redis.call('SET', 'k', 1) return redis.call('PUBLISH', 'c', 'y')", "0"}) ==
+        ":0\r\n");
+  CHECK(TakeMessages(client.host) == "c y\n");
+}
+
 TEST_CASE("subscribers at other gateways count, but only own ones get the message here",
           "[command]") {
   Subscriptions subscriptions;
