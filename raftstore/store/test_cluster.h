@@ -104,8 +104,7 @@ class TestCluster {
 
   void Open(StoreId id, const std::vector<nokv::Region>& regions) {
     Node& node = *nodes_.at(id);
-    nokv::Options engine;
-    engine.directory = "/store";
+    nokv::Options engine{.directory = "/store"};
     engine.groups = engine.repair_damage = true;
     engine.durability = Durability::kProcess;
     engine.background_work = false;

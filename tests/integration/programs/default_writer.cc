@@ -6,6 +6,8 @@
 #include "engine/c.h"
 #include "engine/db.h"
 
+#include <fmt/format.h>
+
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
