@@ -146,6 +146,8 @@ class Cluster(Case):
         for pd in cluster.pds.values():
             pd.command += processes.NO_SPLITS
         cluster.stores[1].command += ["--zone", ODD_TEXT, "--rack", "<b>'1'</b>", "--host-name", "a&amp;\\b"]
+        for number in (2, 3):  # On one host, they would hold the majority of each region.
+            cluster.stores[number].command += ["--host-name", f"host-{number}"]
         prefix = with_host_name(ODD_BYTES)
         cls.has_odd_host = bool(prefix)
         cls.gateway_port = free_port()
