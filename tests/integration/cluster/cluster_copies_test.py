@@ -116,8 +116,8 @@ class Copies(cluster_operator.OperatorCase):
         store = cluster.stores[3]
         old = Daemon("old", list(store.command), store.log + ".old")
         self.addCleanup(old.kill)
-        self.wait_for("the store knows the members",
-                      lambda: os.path.exists(os.path.join(directory(store), "PD_MEMBERS")))
+        self.wait_for("all stores know the members", lambda: all(
+            os.path.exists(os.path.join(directory(each), "PD_MEMBERS")) for each in cluster.stores.values()))
         self.assertEqual(store.stop(), 0)
         cluster.pd.kill()
         set_flag(store, "--workdir", shutil.copytree(directory(store), directory(store) + "-moved"))
