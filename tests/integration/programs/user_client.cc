@@ -57,7 +57,9 @@ void Load(Connection& connection, const std::string& key, const std::string& oth
   const auto work = [&] {
     for (bool is_last = false; !is_last;) {
       is_last = is_over;
-      const auto commit = connection.Run({.timeout = absl::Seconds(60)}, change);
+      // A turn on the scanned range would make the commits of other clients conflict.
+      const auto commit =
+          connection.Run({.isolation = Isolation::kSnapshot, .timeout = absl::Seconds(60)}, change);
       if (!commit.ok()) Stop("commit", commit.status());
       connection.client().clock().SleepFor(absl::Milliseconds(5));
     }
