@@ -194,7 +194,7 @@ void Dispatcher::SendQuestionLocked(const std::string& address, absl::Time now) 
         OnMembers(address, std::move(answer));
       });
   questions_[address] = question;
-  const v1::MembersRequest& request = store_question_;
+  const v1::MembersRequest request = store_question_;  // A lambda can't read a guarded field.
   question->Start(loop_, [&](grpc::ClientContext* context, grpc::CompletionQueue* queue) {
     return stubs->group->PrepareAsyncGetMembers(context, request, queue);
   });
