@@ -58,9 +58,9 @@ logs=$root/build/logs
 jobs=$(nproc)
 export CMAKE_BUILD_PARALLEL_LEVEL=$jobs CTEST_OUTPUT_ON_FAILURE=1
 
-# A commit at which the kind tidy passed. Without a cache, tidy-changed needs some seconds for each file that
-# changed after it. When that becomes too long, run the kind tidy and put its commit here.
-tidy_passed=8aee4ab3
+# A commit at which the kind tidy or tidy-changed passed. Without a cache, tidy-changed needs some seconds for each
+# file that changed after it. When that becomes too long, run one of them and put its commit here.
+tidy_passed=7e66c083
 
 release_kinds=(unit sim crash integration lint bench-smoke)
 all_kinds=(tidy headers asan-all tsan-all release faults)
